@@ -110,3 +110,17 @@ export function* inSteps(count: number, work: (from: number, to: number) => void
   const stretch = Math.ceil(STEP_ITEMS / cost);
   for (let from = 0; from < count; from += stretch) yield work(from, Math.min(count, from + stretch));
 }
+
+/** Returns a task that hands the result of another to `done`, or what that one has thrown. */
+export function* settle<Result>(
+  task: Task<Result>,
+  done: (error: Error | null, result?: Result) => void,
+): Task<void> {
+  let result: Result;
+  try {
+    result = yield* task;
+  } catch (error) {
+    return done(error as Error);
+  }
+  done(null, result);
+}

@@ -8,7 +8,7 @@ import { SELF, type Transport } from '../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
-import { commandTable, openTwins, runIndexRead } from './commands/index.js';
+import { commandTable, isIndexRead, openTwins, runIndexRead } from './commands/index.js';
 import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './connections/net/index.js';
 import { Backups } from './execution/backup/index.js';
 import { BlockingCommands, Executor, joinShards, RemoteCommands } from './execution/exec/index.js';
@@ -302,7 +302,7 @@ export class Frontend {
     const { ledger } = cluster.node.coordinator;
     const memoryBytes = (): number => searchBytes(settings.values);
     leaderReads.jobs.run = (job) =>
-      job.slots ? this.server.queries.run(job) : runIndexRead(this.server, job);
+      isIndexRead(job) ? runIndexRead(this.server, job) : this.server.queries.run(job);
     cluster.snapshots.facts.push(searchIndexes);
     return new ClusterSearch({
       fact: searchIndexes,
@@ -427,6 +427,7 @@ export class Frontend {
       drainWrites: (done) => this.listener.drainWrites(done),
       sleep: (untilMs) => this.sleep.until(untilMs, false),
       execute: (client, argv, at, done) => this.executor.execute(client, argv, at, done),
+      executeAll: (client, commands, done) => this.executor.executeAll(client, commands, done),
       executeAsStep: (client, argv, done) => this.executor.executeAsStep(client, argv, done),
       formingText: () => this.executor.formingText,
       topology: () => (node.ready ? node.topology : null),

@@ -6,6 +6,7 @@ export { hasLeaderWalks, type Walker } from './leader-walks.js';
 export type { ShownByPolicy } from './local-keyspace.js';
 export { LOAD_QUERY, Loads } from './member-loads.js';
 export type { ClusterMoments } from './moments/cluster-moments.js';
+export type { Subject } from './moments/share-watches.js';
 export {
   cursorAt,
   KEYS_PER_SCAN,

@@ -65,7 +65,7 @@ export class ClusterKeyspace implements NodePart {
     const watches = new ShareWatches({ ...own, registers, sender, newName });
     const shares = new ShareWalks({ ...own, watches, holds: node.coordinator.holds });
     const dispatch = (job: ReadJob): void => {
-      if (job.request.startsWith(AT_MOMENT)) dispatch(watches.begin(job));
+      if (job.request.startsWith(AT_MOMENT)) watches.begin(job, dispatch);
       else if (job.request.startsWith(CHECK)) watches.check(job);
       else if (job.request.startsWith(WALK)) shares.run(job);
       else leaderReads.jobs.run(job);
@@ -84,7 +84,7 @@ export class ClusterKeyspace implements NodePart {
   ofLeaders(walker: Walker): Walks {
     if (!this.node.topology.alone) {
       const inCluster = { ...this.world, withoutLeader: new MajorityWalks(this.world, walker.now) };
-      return walker.mayHoldWriters && this.moments.areOffered
+      return walker.mayHoldWriters
         ? walksAtOneMoment(this.moments, inCluster, walker)
         : new LeaderWalks(inCluster, walker);
     }

@@ -29,7 +29,7 @@ export function ownMembership(inputs: NodeInputs, generations: FolderGenerations
   // Keep the sharding mode while undecided proposals remain from a larger cluster. They must be settled in
   // the mode in which they were made.
   const mayChangeMode = saved.ring !== undefined && saved.registers.proposals.length === 0;
-  const hasIndexes = saved.searchIndexes.state.proposal.text !== '';
+  const wouldLoseSearch = settings.sharding === 'dynamo' && saved.searchIndexes.state.proposal.text !== '';
   return new Membership(
     () => ({
       ...{
@@ -49,7 +49,7 @@ export function ownMembership(inputs: NodeInputs, generations: FolderGenerations
     }),
     inputs.busAddress,
     inputs.seeds,
-    mayChangeMode ? inModeAlone(saved.ring, hasIndexes ? 'no' : settings.sharding) : saved.ring,
+    mayChangeMode ? inModeAlone(saved.ring, wouldLoseSearch ? 'no' : settings.sharding) : saved.ring,
     { replicas, vnodes, databases, slotPrefixes },
     inputs.isNamed,
     settings.supportedLevel,

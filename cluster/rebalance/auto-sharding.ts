@@ -97,8 +97,8 @@ export class AutoSharding {
   }
 
   /**
-   * True if the sharding in progress must be rolled back. A new search index stops any sharding, and a use of
-   * keys of several slots together stops an automatic one.
+   * True if the sharding in progress must be rolled back. A new search index stops a switch to Dynamo mode,
+   * and a use of keys of several slots together stops an automatic sharding.
    */
   get vetoes(): boolean {
     if (this.world.control.shardingObjection !== null) return true;

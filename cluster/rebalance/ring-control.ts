@@ -1,5 +1,6 @@
 import type { MemberFacts, State } from '../membership/index.js';
 import {
+  ClusterLevel,
   MAX_REPLICAS,
   type Member,
   membersToBe,
@@ -36,8 +37,10 @@ export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in ti
 const BY_SETTING =
   'a single node cannot change its sharding while it runs: change the setting sharding, and restart the node';
 
-const HAS_INDEXES =
-  'the cluster has search indexes, and a sharded cluster cannot search: see FT._LIST and FT.DROPINDEX';
+const DYNAMO_HAS_NO_SEARCH =
+  'the cluster has search indexes, and Dynamo mode cannot search: use shards, or see FT._LIST and FT.DROPINDEX';
+const UPGRADE_FOR_SEARCH =
+  'the cluster has search indexes, which work with shards once all members run release 0.39 or later';
 
 export interface RingControlWorld {
   readonly register: RingRegister;
@@ -68,9 +71,15 @@ export class RingControl {
     return this.world.ring();
   }
 
-  /** The reason why not even an operator may shard the cluster, or null. */
+  /** The reason why not even an operator may give the cluster shards, or finish the switch under way. */
   get shardingObjection(): string | null {
-    return this.world.hasIndexes?.() === true && this.world.ring()?.unsharded === true ? HAS_INDEXES : null;
+    return this.indexObjection(this.world.ring());
+  }
+
+  private indexObjection(ring: RingState | undefined): string | null {
+    if (ring?.unsharded !== true || this.world.hasIndexes?.() !== true) return null;
+    if (ring.regrouping && ring.shardsToBe === undefined) return DYNAMO_HAS_NO_SEARCH;
+    return this.world.topology().clusterLevel < ClusterLevel.SearchShares ? UPGRADE_FOR_SEARCH : null;
   }
 
   /**
@@ -159,7 +168,7 @@ export class RingControl {
         const next = nextOf(ring);
         return next === null || typeof next === 'string'
           ? next
-          : (this.shardingObjection ?? this.absentMemberError('changing the sharding') ?? next);
+          : (this.indexObjection(next) ?? this.absentMemberError('changing the sharding') ?? next);
       },
       (failure) => done(failure, failure === null && topology().alone ? BY_SETTING : null),
     );

@@ -43,6 +43,8 @@ export const ClusterLevel = {
   DocumentSteps: 27,
   /** From this level, shards run transactions together (`cluster/transactions`). */
   Transactions: 28,
+  /** From this level, a cluster with shards may have search indexes (`server/services/search/shares`). */
+  SearchShares: 29,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */
@@ -61,6 +63,15 @@ export function hasTransactions(topology: {
   readonly clusterLevel: number;
 }): boolean {
   return topology.shards > 1 && !topology.alone && topology.clusterLevel >= ClusterLevel.Transactions;
+}
+
+/** Whether the cluster may have search indexes. Dynamo mode has no leader that could answer a search. */
+export function hasSearch(topology: {
+  readonly unsharded: boolean;
+  readonly shards: number;
+  readonly clusterLevel: number;
+}): boolean {
+  return topology.unsharded || (topology.shards > 0 && topology.clusterLevel >= ClusterLevel.SearchShares);
 }
 
 /**

@@ -7,6 +7,7 @@ export {
   type ClusterLevels,
   clusterLevelObjection,
   flushesInStep,
+  hasSearch,
   hasTransactions,
   NEWEST_CLUSTER_LEVEL,
   OLDEST_CLUSTER_LEVEL,

@@ -3,7 +3,7 @@
 import { type KeyRecord, visible, type WriterTable } from '../../storage/values/index.js';
 import { Failure } from '../rpc/index.js';
 import { claimOfShard, conflict, Use } from './claims.js';
-import { decodeQueue } from './parts.js';
+import { decodeQueue, type SavedQueue } from './parts.js';
 import type { TransactionSender } from './sender.js';
 
 /** How long shards wait for a live node that holds their writers, beyond that node's own limit, in ms. */
@@ -28,8 +28,11 @@ export function holdWriters(
   );
 }
 
-/** Returns the ids of the parts that may write, from the record of a shard's queue. */
-export function writingParts(queue: KeyRecord | null, writers: WriterTable): string[] {
-  const { parts } = decodeQueue(visible(queue, 0, writers)?.payload);
+export function storedQueue(record: KeyRecord | null, writers: WriterTable): SavedQueue {
+  return decodeQueue(visible(record, 0, writers)?.payload);
+}
+
+/** Returns the ids of the parts that may write. */
+export function writingPartsOf({ parts }: SavedQueue): string[] {
   return parts.filter(({ claims }) => claims.some((claim) => conflict(ALL_KEYS, claim))).map(({ id }) => id);
 }

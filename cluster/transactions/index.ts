@@ -1,8 +1,9 @@
 // Transactions across shards: their parts are stored, ordered by the first shard, and run in that order.
 
 export { type Claim, Claims, claimOf, claimOfShard, Use } from './claims.js';
-export { holdWriters, writingParts } from './holding.js';
+export { holdWriters, storedQueue, writingPartsOf } from './holding.js';
 export { PartQueue } from './part-queue.js';
+export type { PartNumber, SavedQueue } from './parts.js';
 export {
   answerKey,
   bodyKey,

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { leaderFirst } from '../harness/cluster-sight.js';
+import { leaderFirst, MOVE_MS, until } from '../harness/cluster-sight.js';
 import { TestProcess } from '../harness/process.js';
 import { parseReply } from '../harness/replies.js';
 import { MAIN, RingCluster, type RingNode, temporaryFolder } from '../harness/servers.js';
@@ -26,10 +26,10 @@ async function endWell(programs: readonly TestProcess[]): Promise<void> {
     expect([await each.ended(), each.output.replaceAll('round\n', '')]).toEqual([0, '']);
 }
 
-async function threeNodes(): Promise<RingNode[]> {
-  const cluster = await RingCluster.start(3);
+async function started(count: number): Promise<RingCluster> {
+  const cluster = await RingCluster.start(count);
   onTestFinished(() => cluster.stop());
-  return leaderFirst(cluster.nodes);
+  return cluster;
 }
 
 async function ringkv(command: string, file: string, { port }: RingNode): Promise<void> {
@@ -37,8 +37,12 @@ async function ringkv(command: string, file: string, { port }: RingNode): Promis
   expect(await tool.ended(), tool.output).toBe(0);
 }
 
-/** Returns the keys that are left after the programs have cleared their data. */
-async function throughFailoverAndRestore(interpreter: string, files: readonly string[]): Promise<unknown> {
+/** Three nodes grow to `size` meanwhile. Returns the keys that are left after the programs have cleared their data. */
+async function throughFailoverAndRestore(
+  interpreter: string,
+  files: readonly string[],
+  size = 3,
+): Promise<unknown> {
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
   const [flag, backup] = ['work', 'backup.rdb'].map((name) => join(folder.path, name));
@@ -54,17 +58,24 @@ async function throughFailoverAndRestore(interpreter: string, files: readonly st
   };
 
   // The programs use the followers: with its defaults, node-redis ends a process whose connection is cut.
-  const [leader, ...followers] = await threeNodes();
+  const cluster = await started(3);
+  const [leader, ...followers] = await leaderFirst(cluster.nodes);
   writeFileSync(flag, '');
   const programs = files.map((file, i) => start(file, followers[i % 2], 0));
   await doMoreRounds(programs, 1);
+  await Promise.all(Array.from({ length: size - 3 }, () => cluster.join()));
+  await until(
+    'the ring is stable',
+    async () => /phase\s+\S+\s+stable/.test(await leader.command('KV.RING')),
+    MOVE_MS,
+  );
   await leader.process.stop('SIGKILL');
   await doMoreRounds(programs, 2);
   rmSync(flag);
   await endWell(programs);
 
   await ringkv('backup', backup, followers[0]);
-  const fresh = await threeNodes();
+  const { nodes: fresh } = await started(Math.min(size, 4));
   await ringkv('restore', backup, fresh[1]);
   expect(await fresh[2].command('FT._LIST')).toBe(await followers[0].command('FT._LIST'));
   await endWell(files.map((file, i) => start(file, fresh[i], roundsOf(programs[i]))));
@@ -76,6 +87,14 @@ it('LangChain, LangGraph and redis-om work through a killed leader and a restore
   expect(
     await throughFailoverAndRestore(process.execPath, ['langchain.mjs', 'langgraph.mjs', 'redis-om.mjs']),
   ).toEqual([]);
+});
+
+it('so they do while three nodes grow to six, and get shards', {
+  ...SLOW,
+  tags: ['long'],
+}, async (context) => {
+  context.skip(!installPackages(), 'npm could not install the libraries');
+  expect(await throughFailoverAndRestore(process.execPath, ['langchain.mjs', 'redis-om.mjs'], 6)).toEqual([]);
 });
 
 it.skipIf(!REDISVL_PYTHON)('redisvl works through a killed leader and a restore', SLOW, async () => {

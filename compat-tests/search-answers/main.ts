@@ -62,9 +62,9 @@ async function replay(connection: RespConnection, path: string): Promise<number>
 
 const [folder, nodes = '3'] = process.argv.slice(2);
 const files = folder === undefined ? [] : recordingsIn(folder);
-if (files.length === 0 || !/^[123]$/.test(nodes)) {
+if (files.length === 0 || !/^[1-9]$/.test(nodes)) {
   console.error(
-    'Usage: npm run search-answers -- FOLDER [NODES]\nThe folder has *.jsonl.gz files. NODES is 1 to 3.',
+    'Usage: npm run search-answers -- FOLDER [NODES]\nThe folder has *.jsonl.gz files. NODES is 1 to 9, with shards from 4 on.',
   );
   process.exit(2);
 }

@@ -40,19 +40,24 @@ function fill(node: RingNode, count: number, more = ''): Promise<string[]> {
   return ask(node, ...Array.from({ length: count }, (_, i) => `HSET doc:${i} color red${more}`));
 }
 
-describe.each([1, 3])('the commands of search on %i nodes', (count) => {
+describe.each([
+  [1, 'auto'],
+  [3, 'auto'],
+  [4, 'consensus'],
+])('the commands of search on %i nodes with sharding %s', (count, sharding) => {
+  const hasShards = sharding === 'consensus';
   let cluster: RingCluster;
   beforeAll(async () => {
-    cluster = await RingCluster.start(count, { 'max-command-memory': '16mb' });
+    cluster = await RingCluster.start(count, { 'max-command-memory': '16mb', sharding });
   });
   afterAll(() => cluster?.stop());
   const reset = (): Promise<void> =>
     talk(cluster.nodes[0], `FLUSHALL -> OK\nHSET doc:1 color red n 5 -> 2\n${CREATE} -> OK`);
   beforeEach(reset);
 
-  /** Plays the dialogue on the leader and on each follower. */
+  /** Plays the dialogue on the leader and on each follower, or with shards on two nodes. */
   async function everywhere(dialogue: string): Promise<void> {
-    for (const node of cluster.nodes) {
+    for (const node of cluster.nodes.slice(hasShards ? 2 : 0)) {
       await talk(node, dialogue);
       await reset();
     }
@@ -195,8 +200,14 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
       FT.ALTER k SCHEMA ADD as AS tag TAG -> -ERR the schema is ambiguous...
       FT.ALTER k SCHEMA ADD as AS label TAG -> OK`));
 
-  it('a script can search and then write, and a refused one leaves nothing', () =>
-    everywhere(`
+  if (hasShards)
+    it('a script cannot search, and leaves nothing', () =>
+      everywhere(`
+        EVAL redis.call('incr','k');redis.pcall('ft.search','idx','*') 1 k -> -ERR a search reads all slots...
+        EXISTS k -> 0`));
+  else
+    it('a script can search and then write, and a refused one leaves nothing', () =>
+      everywhere(`
       EVAL_RO return(redis.call('ft.search','idx','*','nocontent')) 0 -> [1 doc:1]
       EVAL redis.call('del','doc:1');redis.pcall('ft.search','idx','*') 0 -> -ERR a script cannot read an index after...
       EVAL redis.call('del','doc:1');redis.pcall('ft.dropindex','idx') 0 -> -ERR FT.DROPINDEX is not allowed from script...
@@ -220,7 +231,7 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
       FT.TAGVALS all color -> ${NO_PERMISSION}
       FT.ALIASUPDATE a idx -> ${NO_PERMISSION}
       FT.DROPINDEX idx DD -> ${NO_PERMISSION}
-      EVAL return(redis.call('ft.search','all','*')) 1 k -> ${NO_PERMISSION}...
+      EVAL return(redis.call('ft.search','all','*')) 1 k -> ${hasShards ? '-ERR' : NO_PERMISSION}...
       MULTI -> OK
       FT.INFO all -> QUEUED
       EXEC -> [${NO_PERMISSION}]
@@ -253,17 +264,18 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
     expect(rest).toEqual(['1', 'OK']);
   });
 
-  it('a script whose search turns out large takes effect once', async () => {
-    await fill(cluster.nodes[0], 15, ` text ${'x'.repeat(100_000)}`);
-    const length = "#redis.call('ft.search','idx','*','limit',0,15)";
-    for (const node of cluster.nodes)
-      await talk(
-        node,
-        `EVAL return{redis.call('incr','n'),${length}} 1 n -> [1 31]
+  if (!hasShards)
+    it('a script whose search turns out large takes effect once', async () => {
+      await fill(cluster.nodes[0], 15, ` text ${'x'.repeat(100_000)}`);
+      const length = "#redis.call('ft.search','idx','*','limit',0,15)";
+      for (const node of cluster.nodes)
+        await talk(
+          node,
+          `EVAL return{redis.call('incr','n'),${length}} 1 n -> [1 31]
         EVAL_RO return${length} 0 -> 31
         GETDEL n -> 1`,
-      );
-  });
+        );
+    });
 
   it('a long reply arrives, and one beyond max-command-memory is refused', async () => {
     await fill(cluster.nodes[0], 180, ` text ${'x'.repeat(100_000)}`);

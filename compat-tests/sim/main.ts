@@ -114,7 +114,10 @@ const options = new Command('simulate')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
   .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')
-  .option('--search', 'only clients that write documents, search them and change indexes: cheap seeds')
+  .option(
+    '--search',
+    'only clients that write documents, search them and change indexes; with --growth on shards',
+  )
   .option('--expiries', 'only keys that expire in waves, in each kind of cluster, while replicas are absent')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')

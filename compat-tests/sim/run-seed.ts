@@ -4,6 +4,7 @@ import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
 import { powerPlan } from './rounds/power-plan.js';
+import { grownSearchPlan } from './search/grown-search-plan.js';
 import { seriesThroughGrowth } from './series/series-growth.js';
 import { shardServicePlan } from './service/service-plan.js';
 import { swingingPlan } from './shards/swinging-plan.js';
@@ -150,6 +151,7 @@ export function planOf(options: RunOptions): Plan {
   if (options.listings) return listingPlan(options);
   if (options.flushes) return withFlushes(planOf({ ...options, flushes: undefined }));
   if (options.transactions) return transactionPlan(options);
+  if (options.search && options.growth) return grownSearchPlan(options.seed);
   if (options.power) return powerPlan(options.seed);
   if (options.shards) return options.service ? shardServicePlan(options) : swingingPlan(options.seed);
   return options.growth ? grownPlan(options.seed, options.perSlot) : swarmPlan(options);

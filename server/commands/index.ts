@@ -13,7 +13,7 @@ export { STAGED_VALUE_LOST } from './ringkv/stage.js';
 export { previewLibraries } from './scripts/functions.js';
 export { deletesDocuments, parsePage } from './search/drop.js';
 export { checkSearchInScript, searchRefusalAtExec, searchRefusalInMulti } from './search/enclosed.js';
-export { runIndexRead } from './search/index-read.js';
 export { NO_ROOM_FOR_SEARCH, SEARCH_NEEDS_ROOM } from './search/read-sizes.js';
+export { isIndexRead, runIndexRead } from './search/running-read.js';
 export { parseTrimOptions } from './streams/trim.js';
 export { wrongRenames } from './wrong-renames.js';

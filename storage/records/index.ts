@@ -18,6 +18,7 @@ export {
   type Derivation,
   type DerivedSet,
   MANIFEST,
+  parseManifest,
   type RowWatcher,
   SUMS,
   UNLISTED,

@@ -34,7 +34,8 @@ export interface LeaderRead {
   readonly now?: number;
   /**
    * Set if the read is of something that stays on a former leader, such as a cursor. Returns true for the
-   * result of a node that lacks it. The replicas are then asked one by one.
+   * result of a node that lacks it. The replicas are then asked one by one. With shards any member may have
+   * it, and this node is asked first.
    */
   readonly isMiss?: ((result: string) => boolean) | undefined;
   /** Returns false once the client has left. */
@@ -61,8 +62,8 @@ interface Asking {
 
 /** The search among the replicas for something that the leader lacks. */
 interface Miss {
-  /** The leader's result, which stands if no replica has a better one. */
-  readonly result: string;
+  /** The first result, which stands if no other member has a better one. */
+  result: string;
   readonly unasked: PeerId[];
   /** True if a replica has not answered, and so may have run the read. */
   isInDoubt: boolean;
@@ -86,7 +87,11 @@ export class LeaderReads implements NodePart {
   start(read: LeaderRead): void {
     const question = `${this.jobs.newName(read.share?.slots, read.isEnclosed, read.now)} ${read.request}`;
     const sinceMs = this.world.clock.elapsed();
-    this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
+    const asking: Asking = { read, question, sinceMs, majorityMs: sinceMs, tries: 0 };
+    const { unsharded, self, peers } = this.world.node.topology;
+    if (unsharded || read.isMiss === undefined) return this.ask(asking);
+    asking.miss = { result: '', unasked: [...peers], isInDoubt: false };
+    this.ask(asking, self);
   }
 
   /**
@@ -185,6 +190,7 @@ export class LeaderReads implements NodePart {
     const { topology } = this.world.node;
     const own = topology.isReplica[ONLY_SHARD] === 1 ? [topology.self] : [];
     asking.miss ??= { result, unasked: [...own, ...otherReplicas(topology, ONLY_SHARD)], isInDoubt: false };
+    asking.miss.result ||= result;
     this.askNextReplica(asking, asking.miss);
   }
 

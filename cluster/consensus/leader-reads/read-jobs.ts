@@ -65,7 +65,7 @@ export interface ReadJob {
   send(piece: string, goOn: () => void): void;
   /**
    * Set if the read is to see all shards at one moment (`keyspace/moments`). Call it once, before any piece,
-   * when no write can change the result any more.
+   * when no write can change the result any more. A read of an index has it only while writers wait.
    */
   readonly opened?: (goOn: () => void) => void;
   /** Ends the read without a result, so that its sender asks again. */
@@ -77,6 +77,8 @@ interface Job extends ReadJob {
   now: number;
   isAbandoned: boolean;
   mayBeUnwanted: boolean;
+  /** False if the read is of something that stays on this node, whatever its slots are. */
+  readonly needsLead: boolean;
   /** The answer that the sender would get at present. */
   state: string;
   /** The unsent parts of a long result. */
@@ -129,7 +131,7 @@ export class ReadJobs {
     if (leader !== self) return this.passOn(leader, question, reply);
     const request = question.slice(name.length + 2);
     if (known === undefined && request === '') return reply(Told.Lost);
-    const job = known ?? this.add(name, request, slots);
+    const job = known ?? this.add(name, request, slots, needsLead);
     job.mayBeUnwanted ||= hasCapital(question);
     job.reply?.(Told.NotBegun);
     job.reply = reply;
@@ -163,11 +165,12 @@ export class ReadJobs {
     node.query(leader, LEADER_READ_QUERY, way + question.slice(1), (answer) => reply(answer ?? Told.Lost));
   }
 
-  private add(name: string, request: string, slots: SlotRanges | undefined): Job {
+  private add(name: string, request: string, slots: SlotRanges | undefined, needsLead: boolean): Job {
     const job: Job = {
       name,
       request,
       slots,
+      needsLead,
       now: this.world.clock.now(),
       isAbandoned: false,
       mayBeUnwanted: false,
@@ -215,8 +218,13 @@ export class ReadJobs {
       for (const job of due) this.begin(job, begunAt);
       if (due.length === covered.length) this.check();
     };
-    if (slots === undefined) this.barrier.check(checked);
+    if (slots === undefined) this.barrier.check((isPassed) => checked(isPassed && this.hasAllSlots));
     else this.barrier.checkSlots(slots, checked);
+  }
+
+  private get hasAllSlots(): boolean {
+    const { unsharded, isReplica } = this.world.node.topology;
+    return unsharded && isReplica[ONLY_SHARD] === 1;
   }
 
   private begin(job: Job, now = job.now): void {
@@ -229,8 +237,7 @@ export class ReadJobs {
   private finish(job: Job, result: TextParts, freed?: () => void): void {
     if (job.isAbandoned) return freed?.();
     // A node that has stopped being a replica may have dropped rows during the read.
-    const { topology } = this.world.node;
-    const isWhole = job.slots?.areHeld(topology) ?? topology.isReplica[ONLY_SHARD] === 1;
+    const isWhole = !job.needsLead || (job.slots?.areHeld(this.world.node.topology) ?? this.hasAllSlots);
     if (isWhole && job.slots === undefined && lengthOfParts(result) > PIECE_BYTES) {
       job.rest = [result].flat();
       job.freed = freed;

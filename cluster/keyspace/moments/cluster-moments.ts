@@ -18,9 +18,10 @@ const NO_SHARDS: ReadonlySet<number> = new Set();
 /** A read that each leader answers for its share. */
 export interface MomentRead extends Subject {
   /**
-   * Starts a try, which must ask the leaders through `moment`. Returns a function that forgets its results.
+   * Starts a try, which must ask the leaders through `moment` if there is one. Returns a function that
+   * forgets its results.
    */
-  start(moment: MomentTry, ended: Done): () => void;
+  start(moment: MomentTry | undefined, ended: Done): () => void;
   isWanted(): boolean;
   done(failure: string | null): void;
 }
@@ -50,7 +51,7 @@ interface MomentsWorld extends TryWorld {
  * read *holds* the writers of all shards, by a transaction, until the shares are open.
  *
  * Promise: a read shows each transaction whole or not at all, and no write without those that ended before
- * it.
+ * it. A search keeps only the first half of that (`share-stamps.ts`).
  */
 export class ClusterMoments {
   /** The reads that share the next hold. */
@@ -60,7 +61,7 @@ export class ClusterMoments {
   constructor(private readonly world: MomentsWorld) {}
 
   /** Without transactions, each leader's own moment must do. */
-  get areOffered(): boolean {
+  private get areOffered(): boolean {
     return hasTransactions(this.world.topology());
   }
 
@@ -72,13 +73,26 @@ export class ClusterMoments {
     const { clock } = this.world;
     if (!reading.read.isWanted() || clock.elapsed() - reading.sinceMs > MAX_WAIT_MS)
       return reading.read.done(NO_MOMENT);
-    if (!this.areOffered) return reading.read.done(NO_MOMENT);
+    if (!this.areOffered) return this.readWithoutMoment(reading);
     this.attempt(reading, NO_SHARDS, (pending) => pending.decide(true));
+  }
+
+  /** If the cluster gets shards meanwhile, the read falls apart into shares of several moments. */
+  private readWithoutMoment(reading: Reading): void {
+    const forget = reading.read.start(undefined, (failure) => {
+      const { phase, shardsToBe } = this.world.topology().ring;
+      const mayHaveShards = this.areOffered || (phase === 'sealed' && shardsToBe !== undefined);
+      if (failure !== null || !mayHaveShards) return reading.read.done(failure);
+      this.world.clock.setTimer(AGAIN_MS, () => {
+        forget();
+        this.look(reading);
+      });
+    });
   }
 
   /** Starts a try. `sealed` is called once, when it needs no hold any longer. */
   private attempt(reading: Reading, held: ReadonlySet<number>, sealed: (pending: Pending) => void): Pending {
-    const { db, kind } = reading.read;
+    const { db, kind, set } = reading.read;
     let [hasEnded, counts, isOver, isTold] = [false, false, false, false];
     let forget = (): void => {};
     const tell = (): void => {
@@ -104,7 +118,7 @@ export class ClusterMoments {
         else moment.keep();
       },
     };
-    const moment = new MomentTry(this.world, { db, kind }, held, reading.needsWhole, {
+    const moment = new MomentTry(this.world, { db, kind, set }, held, reading.needsWhole, {
       sealed: (isUnchanged) => (isUnchanged ? tell() : retry(held.size === 0)),
       broke: (needsWhole) => {
         reading.needsWhole ||= needsWhole;

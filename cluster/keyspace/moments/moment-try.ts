@@ -7,8 +7,9 @@ import {
   type SlotRanges,
 } from '../../consensus/index.js';
 import { QUORUM } from '../../ring/index.js';
-import { all, queueKey, writingParts } from '../../transactions/index.js';
+import { all, queueKey, storedQueue, writingPartsOf } from '../../transactions/index.js';
 import { sameRecord } from '../../versions/index.js';
+import { type ShareStamp, showWholeTransactions } from './share-stamps.js';
 import { AT_MOMENT, CHECK, type Subject, UNCHANGED } from './share-watches.js';
 
 export type Done = (failure: string | null) => void;
@@ -34,7 +35,8 @@ export class MomentTry implements Pick<LeaderReads, 'start' | 'sharesOf'> {
   private isSealed = false;
   /** The shares that are not open, and one more until `begun`. */
   private opening = 1;
-  private readonly checks = new Set<Check>();
+  /** The check of each share, with its stamp if it has one. */
+  private readonly checks = new Map<Check, ShareStamp | undefined>();
   /** The shares that fetch their next piece once the try is kept or dropped. */
   private paused: (() => void)[] | undefined = [];
 
@@ -76,8 +78,9 @@ export class MomentTry implements Pick<LeaderReads, 'start' | 'sharesOf'> {
     let isOpen = false;
     const strip = (text: string): string => {
       const end = text.indexOf('\n');
-      check = (done) => (isHeld ? done(true) : this.check(share.slots, text.slice(0, end), done));
-      this.checks.add(check);
+      const head = text.slice(0, end);
+      check = (done) => (isHeld ? done(true) : this.check(share.slots, head, done));
+      this.checks.set(check, head.startsWith('{') ? JSON.parse(head) : undefined);
       return text.slice(end + 1);
     };
     const open = (): void => {
@@ -97,7 +100,9 @@ export class MomentTry implements Pick<LeaderReads, 'start' | 'sharesOf'> {
           if (check !== undefined) return share.take(piece, goOn);
           strip(piece);
           if (this.isWhole) return goOn();
-          this.paused!.push(goOn);
+          // A search keeps its place on the leader meanwhile, and two could wait for each other's.
+          if (this.subject.set === undefined) this.paused!.push(goOn);
+          else goOn();
           open();
         },
         restart: () => {
@@ -126,7 +131,7 @@ export class MomentTry implements Pick<LeaderReads, 'start' | 'sharesOf'> {
     const shards = slots.shards(this.world.topology()).filter((shard) => !this.held.has(shard));
     const note = (shard: number, _: number, noted: Done): void =>
       readChain(this.world, shard, (failure, chain) => {
-        this.checks.add((checked) => this.checkChain(shard, chain, checked));
+        this.checks.set((checked) => this.checkChain(shard, chain, checked), undefined);
         noted(failure);
       });
     const end: Done = (failure) => {
@@ -144,8 +149,11 @@ export class MomentTry implements Pick<LeaderReads, 'start' | 'sharesOf'> {
   private opened(): void {
     if (--this.opening > 0 || this.isDropped) return;
     this.isSealed = true;
+    const stamps = [...this.checks.values()];
+    if (stamps.length > 0 && stamps.every((stamp) => stamp !== undefined) && showWholeTransactions(stamps))
+      return this.owner.sealed(true);
     all<Check, boolean>(
-      [...this.checks],
+      [...this.checks.keys()],
       (check, _, done) => check(done),
       (results) => this.owner.sealed(results.every(Boolean)),
     );
@@ -167,7 +175,7 @@ export class MomentTry implements Pick<LeaderReads, 'start' | 'sharesOf'> {
     const topology = world.topology();
     const { db, slot, key } = queueKey(shard, topology.shards);
     const readDone = (_: unknown, queue: KeyRecord | null, unread: string | null): void => {
-      if (unread !== null || writingParts(queue, world.store.writers).length > 0) done(false);
+      if (unread !== null || writingPartsOf(storedQueue(queue, world.store.writers)).length > 0) done(false);
       else readChain(world, shard, (failure, after) => done(failure === null && sameRecord(before, after)));
     };
     world.reads().start({ readDone }, 0, db, slot, key, topology.majorityOf(slot), topology, false, QUORUM);

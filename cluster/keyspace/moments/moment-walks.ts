@@ -6,13 +6,13 @@ import type { MomentTry } from './moment-try.js';
 
 /** Returns walks of the leaders whose `list` and `size` show all shards at one moment. */
 export function walksAtOneMoment(moments: ClusterMoments, world: LeaderWalksWorld, walker: Walker): Walks {
-  const walksIn = (moment: MomentTry): Walks =>
-    new LeaderWalks({ ...world, leaderReads: moment, moment }, walker);
+  const walksIn = (moment: MomentTry | undefined): Walks =>
+    new LeaderWalks(moment ? { ...world, leaderReads: moment, moment } : world, walker);
   const isWanted = (): boolean => walker.isWanted();
   const walks: Walks = {
     scan: (...page) => new LeaderWalks(world, walker).scan(...page),
     list(db, list, done, filter) {
-      const start = (moment: MomentTry, ended: typeof done): (() => void) => {
+      const start = (moment: MomentTry | undefined, ended: typeof done): (() => void) => {
         const own = new ListOfTry(list);
         walksIn(moment).list(db, own, ended, filter);
         return () => own.forget();
@@ -21,7 +21,10 @@ export function walksAtOneMoment(moments: ClusterMoments, world: LeaderWalksWorl
     },
     size(db, done, slots) {
       let size = 0;
-      const start = (moment: MomentTry, ended: (failure: string | null) => void): (() => void) => {
+      const start = (
+        moment: MomentTry | undefined,
+        ended: (failure: string | null) => void,
+      ): (() => void) => {
         const counted: typeof done = (failure, keys) => {
           size = keys;
           ended(failure);

@@ -7,8 +7,22 @@ import type { ReadJob, Registers, SlotRanges } from '../../consensus/index.js';
 import type { Clock } from '../../environment.js';
 import { ONLY_SHARD, type Topology } from '../../ring/index.js';
 import { lacksWriters } from '../../rpc/index.js';
-import { all, queueKey, type TransactionSender, writingParts } from '../../transactions/index.js';
+import {
+  all,
+  queueKey,
+  storedQueue,
+  type TransactionSender,
+  writingPartsOf,
+} from '../../transactions/index.js';
 import type { LocalKeyspace } from '../local-keyspace.js';
+import {
+  isUntouched,
+  partnersIn,
+  ranIn,
+  type ShareQueues,
+  type ShareStamp,
+  withHead,
+} from './share-stamps.js';
 
 /**
  * The request of a read that is to see one moment of the cluster begins with this, a `Subject` and a line
@@ -23,10 +37,14 @@ const WATCH_MS = 10_000;
 /** How often a scan looks whether the parts that it waits for are gone, in ms. */
 const LOOK_MS = 2;
 
-/** What a read depends on: which keys a stored database has, or with a `kind` all values of that kind. */
+/**
+ * What a read depends on: which keys a stored database has, with a `kind` all values of that kind, or with a
+ * `set` the documents of that search index.
+ */
 export interface Subject {
   readonly db: number;
   readonly kind?: number | undefined;
+  readonly set?: string | undefined;
   /** True if no write can run, so that the share needs no watch. */
   readonly isHeld?: boolean;
 }
@@ -60,19 +78,50 @@ export interface WatchesWorld {
 export class ShareWatches {
   /** A watch that sees a change is deleted. */
   private readonly watches = new Map<string, Watch>();
+  /** Tells this process's stamps from those of another, whose counts mean nothing here. */
+  private process: string | undefined;
 
   constructor(private readonly world: WatchesWorld) {}
 
-  /** Returns the job without its `AT_MOMENT`. The name of its watch precedes the first text that it sends. */
-  begin(job: ReadJob): ReadJob {
+  /** Runs the job without its `AT_MOMENT`. Its stamp, or the name of its watch, precedes its first text. */
+  begin(job: ReadJob, run: (job: ReadJob) => void): void {
     const end = job.request.indexOf('\n');
+    const request = job.request.slice(end + 1);
     const subject = JSON.parse(job.request.slice(AT_MOMENT.length, end)) as Subject;
-    const heads = [`${subject.isHeld ? '' : this.watch(subject, job)}\n`];
-    return Object.assign(Object.create(job) as ReadJob, {
-      request: job.request.slice(end + 1),
-      opened: (goOn: () => void) => job.send(heads.pop()!, goOn),
-      done: (result: string) => job.done(heads.splice(0).concat(result)),
+    const { set, db, isHeld } = subject;
+    if (set === undefined || isHeld) {
+      const name = isHeld ? '' : this.watch(subject, job);
+      return run(withHead(job, request, true, (_, done) => done(name)));
+    }
+    this.stampOf(set, db, job, (stamp) => {
+      const headOf: Parameters<typeof withHead>[3] = (hasEnded, done) => {
+        if (!hasEnded) return done(JSON.stringify(stamp));
+        this.queues(job.slots!, (queues) => {
+          const isSame = queues !== undefined && this.world.topology().shards === stamp.shards;
+          done(JSON.stringify({ ...stamp, partners: isSame ? partnersIn(queues) : undefined }));
+        });
+      };
+      run(withHead(job, request, false, headOf));
     });
+  }
+
+  private stampOf(set: string, db: number, job: ReadJob, done: (stamp: ShareStamp) => void): void {
+    const { store, topology, newName } = this.world;
+    const { shards } = topology();
+    this.queues(job.slots!, (queues) => {
+      if (queues === undefined || shards !== topology().shards) return job.giveUp();
+      const rows = store.derived.sets.get(set);
+      this.process ??= newName();
+      const state = [this.process, rows?.id, this.stateOf(db, job.slots!)].join();
+      done({ set, db, shards, state, puts: rows?.puts, ran: ranIn(queues) });
+    });
+  }
+
+  /** Another share may show the transaction of a part that is still queued here, so this waits for those. */
+  private checkStamp(job: ReadJob, before: ShareStamp): void {
+    const compare = (): void =>
+      this.stampOf(before.set, before.db, job, (now) => job.done(isUntouched(before, now) ? UNCHANGED : ''));
+    this.behindParts(job, compare, () => job.done(''));
   }
 
   private watch(subject: Subject, { slots, now }: ReadJob): string {
@@ -116,6 +165,7 @@ export class ShareWatches {
 
   check(job: ReadJob): void {
     const name = job.request.slice(CHECK.length);
+    if (name.startsWith('{')) return this.checkStamp(job, JSON.parse(name));
     const watch = this.watches.get(name);
     if (watch === undefined) return job.done('');
     const { db, slots } = watch;
@@ -147,18 +197,21 @@ export class ShareWatches {
     look();
   }
 
-  /**
-   * Goes by the stored queues: the leader's memory is a round ahead. Gives undefined if one is unreadable.
-   */
   private writingParts(slots: SlotRanges, done: (ids: readonly string[] | undefined) => void): void {
+    this.queues(slots, (queues) => done(queues && [...queues.values()].flatMap(writingPartsOf)));
+  }
+
+  /** Reads the stored queues: the leader's memory is a round ahead. Gives undefined if one is unreadable. */
+  private queues(slots: SlotRanges, done: (queues: ShareQueues | undefined) => void): void {
     const { store, topology } = this.world;
     const keys = slots.shards(topology()).map((shard) => queueKey(shard, topology().shards));
     const entries = keys.map(({ db, slot, key }) => store.pin(db, slot, key));
     loadAll(store, entries, () => {
       const records = entries.map(({ record }) => record);
       for (const entry of entries) store.unpin(entry);
-      const areRead = records.every((record): record is KeyRecord | null => record !== undefined);
-      done(areRead ? records.flatMap((record) => writingParts(record, store.writers)) : undefined);
+      if (!records.every((record): record is KeyRecord | null => record !== undefined))
+        return done(undefined);
+      done(new Map(records.map((record, i) => [keys[i].slot, storedQueue(record, store.writers)])));
     });
   }
 }

@@ -10,7 +10,7 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
     time lolwut debug shutdown lastsave bgrewriteaof replconf acl readonly readwrite asking wait waitaof multi discard
     function script pfselftest kv.offset kv.consistency kv.nodes kv.hints kv.standalone kv.ring kv.hotkeys kv.indexes`,
   'they go through all data by their nature, in the background': `
-    save bgsave sync psync kv.backup kv.repair kv.import kv.follow kv.stage kv.patch kv.leave kv.remove kv.replace kv.weight
+    save bgsave sync psync kv.backup kv.repair kv.import kv.follow kv.stage kv.patch kv.deldoc kv.leave kv.remove kv.replace kv.weight
     kv.move kv.rollback kv.shard kv.unshard kv.replicas`,
   'these nodes refuse them, or lack what they need': `
     swapdb cluster migrate object|freq memory|stats memory|doctor memory|malloc-stats memory|purge`,

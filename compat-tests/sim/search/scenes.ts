@@ -74,7 +74,7 @@ export function missedDefinition(seed: number): readonly string[] {
   return scene.violations;
 }
 
-/** FT.CREATE races with `ringkv shard`, or with a fourth node. Exactly one of them wins. */
+/** FT.CREATE races with `ringkv shard --dynamo`. Exactly one of them wins. */
 export function shardingRace(seed: number): readonly string[] {
   const scene = new SearchScene(seed);
   const { world, first, second } = scene;
@@ -88,8 +88,7 @@ export function shardingRace(seed: number): readonly string[] {
     });
     changeMode.apply(control, all);
   };
-  if (seed % 2 === 0) scene.send(first, 'KV.SHARD DYNAMO');
-  else world.addNode({ seeds: [first.address] }).start();
+  scene.send(first, 'KV.SHARD DYNAMO');
   world.runFor(NOTICED_MS);
   const { unsharded } = first.instance!.node.topology;
   scene.expect('the index', String(created?.() === 'OK'), String(unsharded));

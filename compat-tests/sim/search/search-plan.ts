@@ -4,7 +4,7 @@ import type { SwarmOptions } from '../swarm-options.js';
 import { SimRandom } from '../world/sim-random.js';
 
 const SERVICE_CHANCE = 0.3;
-const CACHE_CHANCE = 0.75;
+export const CACHE_CHANCE = 0.75;
 const EXPIRY_CHANCE = 0.5;
 
 /**
@@ -13,7 +13,7 @@ const EXPIRY_CHANCE = 0.5;
  */
 export function searchPlan(given: SwarmOptions, usualPlan: (options: SwarmOptions) => Plan): Plan {
   const random = new SimRandom(`search ${given.seed}`);
-  // With fewer replicas a node that is about to join would need sharding, which an index forbids.
+  // With fewer replicas a node that is about to join would need sharding, and no script could search.
   const kinds = { elastic: random.chance(0.4), handovers: random.chance(0.4), replicas: false };
   const options = { ...kinds, ...given, search: false, unsharded: true };
   const thinkMs = random.pick([60, 150, 400]);

@@ -5,6 +5,8 @@ import { excuse, type Request, SearchClient } from './search-client.js';
 
 export const SEARCHED_PREFIX = 'doc:';
 const GROUPS = 3;
+/** Blue documents of several shards, between which transactions move an amount. */
+const ACCOUNTS = 6;
 const VECTOR = 'v VECTOR HNSW 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2';
 const SCHEMA = `PREFIX 1 ${SEARCHED_PREFIX} SCHEMA color TAG n NUMERIC words TEXT ${VECTOR}`.split(' ');
 /**
@@ -31,6 +33,8 @@ export interface SearchPlan {
   readonly isCached: boolean;
   /** If true, the clients are those of `ExpiryWorkload`. The nodes' clocks must be right. */
   readonly expires: boolean;
+  /** If true, the cluster has shards or gets them, so no script searches. */
+  readonly hasShards?: boolean;
 }
 
 /**
@@ -49,11 +53,15 @@ export class SearchWorkload {
 
   constructor(
     private readonly world: SimWorld,
-    { thinkMs }: SearchPlan,
+    private readonly plan: SearchPlan,
   ) {
+    const { thinkMs } = plan;
     const [write, search] = [() => this.write(), () => this.search()];
     this.clients = [
       ...[write, write, search, search].map((next, i) => new SearchClient(world, `f${i}`, thinkMs, next)),
+      ...(plan.hasShards ? [() => this.transfer(), () => this.sum()] : []).map(
+        (next, i) => new SearchClient(world, `t${i}`, thinkMs / 4, next),
+      ),
       ...['d0', 'd1'].map((name) => new SearchClient(world, name, 6 * thinkMs, () => this.define())),
     ];
   }
@@ -69,22 +77,48 @@ export class SearchWorkload {
         const index = search.catalog.named(name);
         let documents = -1;
         if (index !== undefined)
-          search.open(index).statistics((figures) => {
-            documents = figures.documents;
+          search.open(index).statistics((_, figures) => {
+            documents = figures!.documents;
           });
         world.runUntil(() => documents >= 0);
-        if (documents < 3 * this.seen.size || documents > 3 * GROUPS)
+        const [least, most] = this.plan.hasShards
+          ? [0, 3 * GROUPS + ACCOUNTS]
+          : [3 * this.seen.size, 3 * GROUPS];
+        if (documents < least || documents > most)
           world.checker.violation(`${name} on ${address} counts ${documents} documents`);
       }
     }
   }
 
   private write(): Request {
-    const group = `g${this.world.random.below(GROUPS)}`;
+    const group = `{g${this.world.random.below(GROUPS)}}`;
     const judge = (reply: Reply): void => {
       if (typeof reply === 'number') this.see(group, reply);
     };
     return [[['EVAL', ROTATE, '1', SEARCHED_PREFIX + group]], judge];
+  }
+
+  private transfer(): Request {
+    const change = (by: string): string[][] => {
+      const key = `${SEARCHED_PREFIX}account${this.world.random.below(ACCOUNTS)}`;
+      return [
+        ['HSET', key, 'color', 'blue'],
+        ['HINCRBY', key, 'amount', by],
+      ];
+    };
+    return [[['MULTI'], ...change('1'), ...change('-1'), ['EXEC']], () => {}];
+  }
+
+  private sum(): Request {
+    if (this.living.length === 0) return [[['PING']], () => {}];
+    const command = `FT.AGGREGATE ${this.living[0]} @color:{blue} LOAD 1 amount GROUPBY 0 REDUCE SUM 1 @amount`;
+    const judge = (reply: Reply): void => {
+      if (errorIn(reply) !== undefined) return excuse(this.world, command, reply);
+      const sum = ((reply as Reply[])[1] as Reply[] | undefined)?.[1] ?? '0';
+      if (sum !== '0' && sum !== 'nan')
+        this.world.checker.violation(`${command} sees half a transaction: ${reply}`);
+    };
+    return [[command.split(' ')], judge];
   }
 
   private define(): Request {
@@ -114,7 +148,7 @@ export class SearchWorkload {
       [command],
       [command],
       inMulti,
-      [['EVAL', SEARCH_SCRIPT, '1', SEARCHED_PREFIX, ...command]],
+      this.plan.hasShards ? [command] : [['EVAL', SEARCH_SCRIPT, '1', SEARCHED_PREFIX, ...command]],
     ]);
     const least = new Map(this.seen);
     const what = `${commands[0][0]} ${command.join(' ')}`;

@@ -1,7 +1,8 @@
 import { expect, it, vi } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
-import { NOTICED_MS } from '../unsharded/three-nodes.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { COUNT, CREATE, cachedSearches, SearchScene, shardingRace } from './scenes.js';
 
 const SCRIPT = "EVAL return(redis.call('ft.search','idx','*','nocontent')) 1 k";
@@ -34,31 +35,30 @@ it('concurrent FT.CREATEs of one name have one winner, whose schema every node u
   }
 });
 
-it.each([1, 2, 3, 4])('no cluster ends up sharded with an index: seed %i', (seed) => {
+it.each([1, 2, 3, 4])('no cluster ends up in Dynamo mode with an index: seed %i', (seed) => {
   expect(shardingRace(seed)).toEqual([]);
 });
 
-it('an index keeps a fourth node waiting, which can join as a fourth replica', () => {
-  const scene = new SearchScene(1).indexed();
-  const { world, first, second } = scene;
-  const fourth = world.addNode({ seeds: [first.address] });
-  fourth.start();
-  world.runFor(NOTICED_MS);
-  expect(scene.ask(fourth, COUNT)).toMatch(/^CLUSTERDOWN .* has search indexes/);
-  expect(scene.ask(second, 'KV.SHARD')).toMatch(/^ERR the cluster has search indexes/);
-  expect(scene.ask(second, 'KV.SHARD CHECK')).toContain('objection the cluster has search indexes');
-  expect(scene.ask(second, COUNT)).toBe('[1]');
-  second.instance!.changeRing({ what: 'replicas', count: 4 });
-  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
-  scene.putFirst(fourth);
-  for (const node of world.nodes) expect(scene.ask(node, COUNT)).toBe('[1]');
+it('an index keeps a fourth node waiting only while a member runs a release before 0.39', () => {
+  for (const [level, reply] of [
+    [ClusterLevel.SearchShares - 1, /^CLUSTERDOWN .* has search indexes/],
+    [ClusterLevel.SearchShares, /^\[1\]$/],
+  ] as const) {
+    const scene = new ThreeNodes(1, {}, level);
+    const { world, first } = scene;
+    scene.ask(first, 'SELECT 0', CREATE, 'HSET doc:1 color red');
+    const fourth = world.addNode({ seeds: [first.address] });
+    fourth.start();
+    world.runFor(2 * NOTICED_MS);
+    expect(scene.ask(fourth, COUNT)).toMatch(reply);
+  }
 });
 
-it('a cluster can be sharded once its last index is dropped, and then refuses a new one', () => {
+it('a cluster can enter Dynamo mode once its last index is dropped, and then refuses a new one', () => {
   const scene = new SearchScene(1).indexed();
-  expect(scene.ask(scene.second, 'FT.DROPINDEX idx', 'KV.SHARD')).toBe('OK OK');
+  expect(scene.ask(scene.second, 'FT.DROPINDEX idx', 'KV.SHARD DYNAMO')).toBe('OK OK');
   scene.world.runFor(NOTICED_MS);
-  expect(scene.ask(scene.third, CREATE)).toMatch(/^ERR a sharded cluster cannot have search indexes/);
+  expect(scene.ask(scene.third, CREATE)).toMatch(/^ERR .* Dynamo mode, cannot have search indexes/);
   expect(scene.ask(scene.third, 'MULTI', 'SET k 1', CREATE, 'EXEC', 'GET k')).toMatch(/EXECABORT .* nil$/);
 });
 
@@ -190,9 +190,9 @@ it('searches that wait for fills hold up neither FT.INFO nor the searches of ano
   for (const reply of waiting) expect(reply()).toBe('[2]');
 });
 
-it('a flush of a sharded cluster asks no node for its indexes', () => {
+it('a flush in Dynamo mode asks no node for its indexes', () => {
   const scene = new SearchScene(1);
-  expect(scene.ask(scene.second, 'KV.SHARD')).toBe('OK');
+  expect(scene.ask(scene.second, 'KV.SHARD DYNAMO')).toBe('OK');
   scene.world.runFor(NOTICED_MS);
   const refresh = vi.spyOn(scene.third.instance!.assembly.searchIndexes, 'refresh');
   expect(scene.ask(scene.third, 'FLUSHALL')).toBe('OK');

@@ -127,7 +127,7 @@ export class ListingWorkload {
     return this.request(commands, (reply) => {
       const [before, keys, page] = reply as Reply[];
       const scanned = kind === 'script' ? page : (page as Reply[])[1];
-      const isAtomic = kind === 'transaction' || this.world.rings.latest!.unsharded;
+      const isAtomic = kind === 'transaction' || this.world.rings.latest!.unsharded === true;
       this.judgeSize(`DBSIZE in a ${kind}`, since, before, isAtomic);
       this.judgeWhole(`KEYS in a ${kind}`, since, keys, isAtomic);
       this.judgeKeys(`SCAN in a ${kind}`, since, scanned as string[]);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { LeaderRead } from '../../../cluster/consensus/index.js';
 import {
   conditionAfterChance,
   keylessScript,
@@ -8,6 +9,7 @@ import {
   writeBesideWalks,
 } from '../transactions/placed-reads.js';
 import { A, B, ROUNDS_MS } from '../transactions/scenes.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import {
   conditionUnderHold,
   expiryBetweenShares,
@@ -39,6 +41,27 @@ describe('with shards', () => {
     ['and TIME', conditionAfterChance('TIME')],
     ['and SPOP', conditionAfterChance('SPOP')],
   ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
+
+  it('KEYS that has begun before the cluster got them shows no half of a transaction', () => {
+    const scene = new ThreeNodes(1);
+    const { world, first, second } = scene;
+    const { leaderReads, control } = second.instance!.assembly;
+    const { start } = leaderReads;
+    const held: LeaderRead[] = [];
+    leaderReads.start = (read) => void held.push(read);
+    const listed = scene.send(second, 'KEYS {*');
+    control.cutIntoShards(4, () => {});
+    world.runFor(NOTICED_MS);
+    // The walk falls apart. Only the share with the first key runs before the transaction.
+    leaderReads.start = (read) =>
+      read.share!.slots.has(16383) ? void held.push(read) : start.call(leaderReads, read);
+    start.call(leaderReads, held.pop()!);
+    world.runFor(NOTICED_MS);
+    expect(scene.ask(first, `MSET ${A} 1 ${B} 1`)).toBe('OK');
+    leaderReads.start = start;
+    for (const read of held) leaderReads.start(read);
+    expect(listed()).toMatch(/^\[\S+ \S+\]$/);
+  });
 
   it('walks store nothing while no key comes or goes', () => {
     const scene = steady(1);

@@ -1,3 +1,4 @@
+import { hasSearch } from '../../../cluster/ring/index.js';
 import { parseInt32 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import {
@@ -111,9 +112,10 @@ function flush(call: ServerCall, db: number | undefined) {
   if (!hasFlushed && call.client.isOnClusterPort && slotsToFlush(call).includes(0))
     return flushOwnSlots(call, db, answer);
   const topology = call.server.topology();
-  // A sharded cluster has no indexes. During a switch, another node may have created one already.
-  const isSharded = topology !== null && !topology.unsharded && !topology.ring.regrouping;
-  const flushed = (db ?? 0) === 0 && !isSharded ? call.server.search.afterFlush(call.client, answer) : answer;
+  // Dynamo mode has no indexes. During a switch, another node may have created one already.
+  const mayHaveIndexes = topology === null || hasSearch(topology) || topology.ring.regrouping;
+  const flushed =
+    (db ?? 0) === 0 && mayHaveIndexes ? call.server.search.afterFlush(call.client, answer) : answer;
   if (hasFlushed) flushed(null);
   else call.server.keyspace.flush(db, flushed);
 }

@@ -1,6 +1,7 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { AggregateRequest, NO_CURSOR } from '../../services/search/aggregate/index.js';
+import { AggregateRequest, NO_CURSOR, type Value } from '../../services/search/aggregate/index.js';
 import { shown } from '../../services/search/query/index.js';
+import { itemsIn, partsOfItems } from '../../services/search/shares/index.js';
 import { indexRead } from './index-read.js';
 import { SEARCH_ROW } from './search-row.js';
 
@@ -13,6 +14,16 @@ const aggregate = indexRead({
   hasQuery: true,
   timeoutOf: (definition, argv) => new AggregateRequest(definition, argv).options.timeoutMs,
   answer: (read) => read.server.aggregator.aggregate(read),
+  shared: {
+    share: (read) => read.server.aggregator.share(read, (items) => read.send(partsOfItems(items))),
+    *join(join) {
+      const { aggregator } = join.server;
+      const aggregation = aggregator.join(join.index.definition, join.argv, join.mostBytes);
+      yield* itemsIn<Value>(join, yield* join.gather(), (saved) => aggregation.merge(saved));
+      const index = { id: join.server.search.localId(join.index) };
+      for (const _ of aggregator.finish({ index, reply: join.reply }, aggregation)) yield* join.pause();
+    },
+  },
 });
 
 const cursor: ServerCommandSpec = {
@@ -21,7 +32,7 @@ const cursor: ServerCommandSpec = {
   arity: -2,
   flags: ['readonly', 'module'],
   summary: 'Reads or deletes the cursor of an aggregation',
-  note: 'A cursor works through any node, and is lost when the node that led at its start stops',
+  note: "A cursor works through any node, and is lost when the node that keeps it stops: the leader at its start, or with shards the client's node",
   complexity: 'That of the subcommand',
   syntax: 'FT.CURSOR subcommand index cursor',
   run: (call) => call.reply.error(`ERR unknown subcommand '${shown(call.argv[1])}'`),

@@ -1,4 +1,4 @@
-import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { ClusterLevel, hasSearch } from '../../../cluster/ring/index.js';
 import { CommandError, Refusal, unlessRefused } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
 import type { Catalog } from '../../services/search/catalog/index.js';
@@ -52,18 +52,20 @@ export function replicated<Row extends Pick<Change, 'name' | 'syntax'>>(row: Row
 
 /**
  * Returns why the cluster cannot have an index, or null. Each member looks for an index in the `sealed` phase
- * of sharding, so one that this node proposes before that phase makes it roll the sharding back.
+ * of a switch that would lose search, so one that this node proposes before that phase makes it roll back.
  */
 export function creationObjection(server: ServerContext): string | null {
   const topology = server.topology();
   if (topology === null) return server.formingText();
-  if (topology.ring.regrouping && topology.ring.phase === 'sealed')
+  const { ring, alone, shards, clusterLevel } = topology;
+  const keepsSearch =
+    clusterLevel >= ClusterLevel.SearchShares && (shards > 1 || ring.shardsToBe !== undefined);
+  if (ring.regrouping && ring.phase === 'sealed' && !keepsSearch)
     return 'TRYAGAIN the cluster is switching between sharded and unsharded mode';
-  if (topology.unsharded) return null;
-  const advice = topology.alone
-    ? 'start the node without sharding dynamo or consensus'
-    : 'see ringkv unshard';
-  return `ERR a sharded cluster cannot have search indexes: ${advice}`;
+  if (hasSearch(topology)) return null;
+  if (shards > 0) return 'ERR a cluster with shards can have search indexes once all nodes run 0.39 or later';
+  const advice = alone ? 'start the node without sharding dynamo' : 'ringkv shard gives it shards';
+  return `ERR a cluster that is sharded by slot, as in Dynamo mode, cannot have search indexes: ${advice}`;
 }
 
 export function skipsScan(argv: readonly string[]): boolean {
@@ -80,7 +82,7 @@ const create: Change = {
   arity: -5,
   flags: ['write', 'denyoom', 'module'],
   summary: 'Creates a search index over the hashes or JSON documents with certain key prefixes',
-  note: 'A sharded cluster refuses it. Searches wait until the existing keys are indexed',
+  note: 'Dynamo mode refuses it. Searches wait until the existing keys are indexed',
   syntax: 'FT.CREATE index [option ...] SCHEMA field [AS name] type [argument ...]',
   needsReading: ({ server, argv }) => skipsScan(argv) && creationObjection(server) === null,
   edit(catalog, call, skipsUpTo) {

@@ -2,13 +2,16 @@ import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
 import { CommandError, Errors, isError, joined, type ReplyBytes } from '../../protocol/resp/index.js';
 import { READ, WRITE } from '../../services/acl/index.js';
-import type { ServerCall } from '../../services/call/index.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
 import type { Catalog, ListedIndex } from '../../services/search/catalog/index.js';
-import { storedBytesOf, UNSEARCHABLE } from '../../services/search/indexes/index.js';
-import { type Hit, parseSearch } from '../../services/search/query/index.js';
+import { storedBytesOf, storedDocument, UNSEARCHABLE } from '../../services/search/indexes/index.js';
+import { coversKey, type Hit, IndexingFailure, parseSearch } from '../../services/search/query/index.js';
+import { itemsIn, type Join, partsOfItems } from '../../services/search/shares/index.js';
+import { ONE_KEY } from '../../services/table/index.js';
 import { commandBytes } from '../../settings/config/index.js';
 import { CHANGE_ROW, replicated } from './definitions.js';
-import { askLeader, type IndexRead, type ReadingSpec } from './index-read.js';
+import { askLeader } from './index-read.js';
+import type { IndexJoin, IndexRead, ReadingSpec } from './reading.js';
 import { checkRights, replyInOrder, statusReply } from './search-row.js';
 
 /** redis-om compares this text, with its capital letter. */
@@ -88,10 +91,25 @@ function deletePages(
   isFirst = true,
 ): void {
   const { server, client, row, argv } = call;
-  const step = [row.spec.name, index.definition.name, argv[2] ?? '', index.id];
-  server.executeAsStep(client, step, (reply) => {
+  const goOn = (reply: ReplyBytes): void => {
     if (joined(reply) === HAS_MORE) deletePages(call, index, done, false);
     else done(failureIn(reply), isFirst);
+  };
+  if (!server.topology()!.unsharded) return deletePageOfShards(call, index, goOn);
+  server.executeAsStep(client, [row.spec.name, index.definition.name, argv[2] ?? '', index.id], goOn);
+}
+
+/** No step holds all shards. So one transaction deletes those keys of a page that are still documents. */
+function deletePageOfShards(
+  call: ServerCall,
+  { definition, id }: ListedIndex,
+  done: (reply: ReplyBytes) => void,
+): void {
+  askLeader(call, [call.argv[0], definition.name, id], (page) => {
+    const { keys, reply } = parsePage(joined(page));
+    if (keys.length === 0) return done(reply);
+    const commands = keys.map((key) => [deleteDocument.name, key, definition.name]);
+    call.server.executeAll(call.client, commands, (last) => done(isError(last) ? last : reply));
   });
 }
 
@@ -120,33 +138,87 @@ function withAdvice(failure: string): string {
   return `${failure.split(';')[0]}; some documents may have been deleted: ${first}repeat the command`;
 }
 
-/** Answers with a page of keys, unless another index has taken the name. Without an id it only says OK. */
-function listPage({ argv: [, name, id], index, reply, server, mostBytes, after, done }: IndexRead): void {
-  if (id === undefined) {
-    reply.ok();
-    return done();
+/** The keys that one step deletes. */
+class Page {
+  readonly keys: [key: string, valueBytes: number][] = [];
+  private valueRoom: number;
+  private nameRoom: number;
+
+  constructor(server: ServerContext, mostBytes: number) {
+    this.valueRoom = PAGE.share * commandBytes(server.settings.values);
+    this.nameRoom = Math.min(PAGE.nameBytes, mostBytes / 2);
   }
+
+  get hasRoom(): boolean {
+    return this.keys.length < PAGE.keys && this.nameRoom > 0 && this.valueRoom > 0;
+  }
+
+  get text(): string {
+    return (this.hasRoom ? LAST : MORE) + packStrings(this.keys.map(([key]) => key))!;
+  }
+
+  add(key: string, valueBytes: number): void {
+    this.keys.push([key, valueBytes]);
+    this.nameRoom -= key.length;
+    this.valueRoom -= valueBytes;
+  }
+}
+
+/** Fills a page, unless another index has taken the name. Without an id it only waits for the first fill. */
+function fillPage(read: IndexRead, done: (error: Error | null, page: Page) => void): void {
+  const {
+    argv: [, name, id],
+    index,
+    server,
+    mostBytes,
+  } = read;
+  const page = new Page(server, mostBytes);
+  if (id === undefined) return done(null, page);
   if (server.search.catalog.named(name)?.id !== id) throw new CommandError(UNKNOWN);
   const all = { ...parseSearch(index.definition, ['FT.SEARCH', name, '*', 'NOCONTENT']), scorer: undefined };
-  const keys: string[] = [];
-  let valueBytes = 0;
-  let nameBytes = 0;
-  const valueRoom = PAGE.share * commandBytes(server.settings.values);
-  const nameRoom = Math.min(PAGE.nameBytes, mostBytes / 2);
-  const hasRoom = (): boolean => keys.length < PAGE.keys && nameBytes < nameRoom && valueBytes < valueRoom;
   const take = ({ key, document }: Hit): boolean => {
-    keys.push(key);
-    nameBytes += key.length;
-    valueBytes += storedBytesOf(document.source);
-    return hasRoom();
+    page.add(key, storedBytesOf(document.source));
+    return page.hasRoom;
   };
-  index.each(
-    all,
-    mostBytes,
-    take,
-    after(() => reply.raw((hasRoom() ? LAST : MORE) + packStrings(keys)!)),
-  );
+  index.each(all, mostBytes, take, (error) => done(error, page));
 }
+
+function* joinPages(join: IndexJoin): Join {
+  const page = new Page(join.server, join.mostBytes);
+  let hasMore = false;
+  yield* itemsIn<Page['keys'][number] | boolean>(join, yield* join.gather(), (item) => {
+    if (typeof item === 'boolean') hasMore ||= item;
+    else if (page.hasRoom) page.add(...item);
+  });
+  join.reply.raw(hasMore ? MORE + page.text.slice(1) : page.text);
+}
+
+export const deleteDocument: ServerCommandSpec = {
+  name: 'kv.deldoc',
+  arity: 3,
+  flags: ['write', 'admin', 'noscript'],
+  keys: ONE_KEY,
+  serial: true,
+  since: '0.39.0',
+  group: 'ringkv',
+  summary: 'Used by FT.DROPINDEX DD with shards to delete a key if it is a document of the index',
+  complexity: 'O(N) for a document of N bytes',
+  syntax: 'KV.DELDOC key index',
+  run(call) {
+    const {
+      argv: [, key, name],
+      server,
+      db,
+      now,
+      reply,
+    } = call;
+    const definition = server.search.catalog.named(name)?.definition;
+    if (definition === undefined) return reply.error(UNKNOWN);
+    const isCovered = db === 0 && coversKey(definition, key);
+    const document = isCovered && storedDocument(definition, key, call.recordOf(key), now, server.writers);
+    reply.integer(Number(Boolean(document) && !(document instanceof IndexingFailure) && call.remove(key)));
+  },
+};
 
 const dropIndex: ReadingSpec = {
   ...CHANGE_ROW,
@@ -158,7 +230,19 @@ const dropIndex: ReadingSpec = {
   extraCategories: ['@dangerous'],
   syntax: 'FT.DROPINDEX index [DD]',
   unknown: UNKNOWN,
-  answer: listPage,
+  answer: (read) =>
+    fillPage(
+      read,
+      read.after(({ text }: Page) => read.reply.raw(text)),
+    ),
+  shared: {
+    share: (read) =>
+      fillPage(
+        read,
+        read.sends(({ hasRoom, keys }: Page) => partsOfItems([!hasRoom, ...keys])),
+      ),
+    join: joinPages,
+  },
   run: (call) => drop(call),
 };
 

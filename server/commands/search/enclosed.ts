@@ -7,7 +7,8 @@ import { coversKey, type IndexDefinition, parseCreate } from '../../services/sea
 import type { CommandRow } from '../../services/table/index.js';
 import { creatingCommands, creationObjection, skipsScan } from './definitions.js';
 import { deletesDocuments } from './drop.js';
-import type { ReadingSpec } from './index-read.js';
+import type { ReadingSpec } from './reading.js';
+import { NOT_IN_SCRIPT } from './search-row.js';
 
 export function searchRefusalInMulti(
   server: ServerContext,
@@ -62,7 +63,7 @@ function mayWriteTo(
 
 /** `hasWritten` tells whether the script or its transaction has written a key of database 0 that fits. */
 export function checkSearchInScript(
-  { search }: ServerContext,
+  server: ServerContext,
   row: CommandRow,
   argv: readonly string[],
   hasWritten: (fits: (key: string) => boolean) => boolean,
@@ -71,7 +72,9 @@ export function checkSearchInScript(
   // A script may be dropped and run anew.
   if (row.isWrite || isRepeatable === false)
     throw new Refusal(`ERR ${name.toUpperCase().replace('|', ' ')} is not allowed from script`);
-  const index = search.catalog.find(argv[indexAt]);
+  const index = server.search.catalog.find(argv[indexAt]);
+  if ('answer' in row.spec && server.topology()?.unsharded === false) throw new Refusal(NOT_IN_SCRIPT);
+  if ('answer' in row.spec) server.crossSlot.query(name);
   if (index !== undefined && hasWritten((key) => coversKey(index.definition, key)))
     throw new Refusal('ERR a script cannot read an index after writing one of its keys: search first');
 }

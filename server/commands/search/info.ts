@@ -1,7 +1,10 @@
 import type { ReplyWriter } from '../../protocol/resp/index.js';
+import { CURSORS_PER_INDEX, type CursorFigures } from '../../services/search/aggregate/index.js';
 import type { IndexStatistics } from '../../services/search/indexes/index.js';
 import type { Field, IndexDefinition } from '../../services/search/query/index.js';
-import { indexRead, type ReadingSpec } from './index-read.js';
+import { itemsIn, partsOfItems } from '../../services/search/shares/index.js';
+import { indexRead } from './index-read.js';
+import type { ReadingSpec } from './reading.js';
 import { UNKNOWN_INDEX } from './search-row.js';
 
 /** A part of the reply. A `bigint` is sent as an integer, and a `number` as a double. */
@@ -9,6 +12,8 @@ type Item = string | number | bigint | readonly Item[] | Items;
 interface Items {
   readonly [name: string]: Item;
 }
+
+type ShareFigures = readonly [IndexStatistics, node: string, CursorFigures];
 
 /** Redis's values for the options of HNSW that were not given. */
 const HNSW_DEFAULTS = { M: 16, EF_CONSTRUCTION: 200, EF_RUNTIME: 10 };
@@ -23,18 +28,54 @@ export const infoCommand: ReadingSpec = indexRead({
   unknown: UNKNOWN_INDEX,
   isLight: true,
   answer({ index, reply, after, server }) {
-    const tell = after((figures: IndexStatistics) =>
+    const tell = (figures: IndexStatistics): void =>
       write(
         reply,
         infoOf(index.definition, figures, server.aggregator.cursors.figures(index.id), reply.resp),
-      ),
-    );
-    index.statistics((figures) => tell(null, figures));
+      );
+    index.statistics(after(tell));
+  },
+  shared: {
+    share({ index, sends, server }) {
+      const { self, members } = server.topology()!;
+      const itemOf = (figures: IndexStatistics): ShareFigures => [
+        figures,
+        members[self].name,
+        server.aggregator.cursors.figures(index.id),
+      ];
+      index.statistics(sends((figures: IndexStatistics) => partsOfItems([itemOf(figures)])));
+    },
+    *join(join) {
+      const all: ShareFigures[] = [];
+      yield* itemsIn<ShareFigures>(join, yield* join.gather(), (item) => all.push(item));
+      write(join.reply, infoOf(join.index.definition, ...sumOf(all), join.reply.resp));
+    },
   },
 });
 
+function sumOf(all: readonly ShareFigures[]): [IndexStatistics, CursorFigures] {
+  const shares = all.map(([figures]) => figures);
+  const nodes = [...new Map(all.map(([, node, cursors]) => [node, cursors])).values()];
+  const sum = <Name extends string>(items: readonly Record<Name, number>[], name: Name): number =>
+    items.reduce((sofar, item) => sofar + item[name], 0);
+  const figures = {
+    documents: sum(shares, 'documents'),
+    failures: sum(shares, 'failures'),
+    rows: sum(shares, 'rows'),
+    bytes: sum(shares, 'bytes'),
+    isFilling: shares.some(({ isFilling }) => isFilling),
+    filledShare: Math.min(...shares.map(({ filledShare }) => filledShare)),
+  };
+  return [figures, { all: sum(nodes, 'all'), ofIndex: sum(nodes, 'ofIndex') }];
+}
+
 /** node-redis 4 reads the fields by their positions, up to `stopwords_list`. */
-function infoOf(definition: IndexDefinition, figures: IndexStatistics, cursors: Items, resp: number): Items {
+function infoOf(
+  definition: IndexDefinition,
+  figures: IndexStatistics,
+  cursors: CursorFigures,
+  resp: number,
+): Items {
   const { name, flags, on, prefixes, score, scoreField, stopWords, fields, filter, language } = definition;
   const { documents, rows, bytes, failures, isFilling, filledShare } = figures;
   return {
@@ -67,7 +108,12 @@ function infoOf(definition: IndexDefinition, figures: IndexStatistics, cursors: 
       ...all(0, 'bytes_collected total_ms_run total_cycles average_cycle_time_ms last_run_time_ms'),
       ...all(0, 'gc_numeric_trees_missed gc_blocks_denied'),
     },
-    cursor_stats: cursors,
+    cursor_stats: {
+      global_idle: BigInt(cursors.all),
+      global_total: BigInt(cursors.all),
+      index_capacity: BigInt(CURSORS_PER_INDEX),
+      index_total: BigInt(cursors.ofIndex),
+    },
     ...(stopWords !== undefined && { stopwords_list: stopWords }),
     total_indexing_time: 0,
     number_of_uses: 0n,

@@ -6,6 +6,8 @@ import { type CommandRow, NO_KEYS } from '../../services/table/index.js';
 
 export const SEARCH_ROW = { keys: NO_KEYS, since: '8.0.0', group: 'search' } as const;
 export const UNKNOWN_INDEX = 'Unknown index name';
+export const NOT_IN_SCRIPT =
+  'ERR a search reads all slots, so a sharded cluster cannot run it in a script: send it before the script';
 const NO_PERMISSION = 'NOPERM User does not have the required permissions to query the index';
 
 /** Throws unless the user may access every key that the index could hold. */

@@ -1,11 +1,18 @@
 import { CommandError, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import type { Found } from '../../services/search/indexes/index.js';
-import { fieldNamed, parseSearch, writeSearchReply } from '../../services/search/query/index.js';
+import { type Found, KEY_OVERHEAD, tooLarge } from '../../services/search/indexes/index.js';
+import {
+  fieldNamed,
+  type IndexDefinition,
+  parseSearch,
+  type TagField,
+  writeSearchReply,
+} from '../../services/search/query/index.js';
+import { itemsIn, joinSearch, partsOfItems, shareOfSearch } from '../../services/search/shares/index.js';
 import { aggregateCommands } from './aggregate.js';
 import { configCommand } from './config.js';
 import { alteringCommands, creatingCommands } from './definitions.js';
-import { dropCommands } from './drop.js';
+import { deleteDocument, dropCommands } from './drop.js';
 import { indexRead } from './index-read.js';
 import { infoCommand } from './info.js';
 import { replyInOrder, SEARCH_ROW, statusReply } from './search-row.js';
@@ -14,7 +21,7 @@ const search = indexRead({
   name: 'ft.search',
   arity: -3,
   summary: 'Finds the documents of an index that match a query',
-  note: 'It runs on the leader, and needs a majority at every level',
+  note: 'It runs on the leaders, and needs a majority of each shard at every level',
   complexity: 'O(N) for N documents that may match',
   syntax: 'FT.SEARCH index query [option ...]',
   hasQuery: true,
@@ -27,6 +34,18 @@ const search = indexRead({
       after(({ total, page }: Found) => writeSearchReply(reply, request, total, page, mostBytes)),
     );
   },
+  shared: {
+    share({ argv, index, reply, mostBytes, wish, sends }) {
+      const { request, partsOf } = shareOfSearch(
+        parseSearch(index.definition, argv),
+        wish,
+        reply.resp,
+        mostBytes,
+      );
+      index.search(request, mostBytes, sends(partsOf));
+    },
+    join: (join) => joinSearch(join, parseSearch(join.index.definition, join.argv), join.reply),
+  },
 });
 
 const tagValues = indexRead({
@@ -38,16 +57,34 @@ const tagValues = indexRead({
   syntax: 'FT.TAGVALS index field',
   unknown: 'Unknown Index name',
   answer({ argv, index, reply, mostBytes, after }) {
-    const field = fieldNamed(index.definition, argv[2]);
-    if (field === undefined) throw new CommandError('No such field');
-    if (field.type !== 'TAG') throw new CommandError('Not a tag field');
     index.tagValues(
-      field,
+      tagField(index.definition, argv[2]),
       mostBytes,
       after((values: readonly string[]) => writeSet(reply, values)),
     );
   },
+  shared: {
+    share: ({ argv, index, mostBytes, sends }) =>
+      index.tagValues(tagField(index.definition, argv[2]), mostBytes, sends(partsOfItems)),
+    *join(join) {
+      const tags = new Set<string>();
+      let bytes = 0;
+      yield* itemsIn<string>(join, yield* join.gather(), (tag) => {
+        if (!tags.has(tag)) bytes += tag.length + KEY_OVERHEAD;
+        if (bytes > join.mostBytes) throw tooLarge(join.mostBytes);
+        tags.add(tag);
+      });
+      writeSet(join.reply, [...tags].sort());
+    },
+  },
 });
+
+function tagField(definition: IndexDefinition, name: string): TagField {
+  const field = fieldNamed(definition, name);
+  if (field === undefined) throw new CommandError('No such field');
+  if (field.type !== 'TAG') throw new CommandError('Not a tag field');
+  return field;
+}
 
 const list: ServerCommandSpec = {
   ...SEARCH_ROW,
@@ -79,6 +116,7 @@ export const searchCommands: readonly ServerCommandSpec[] = [
   ...creatingCommands,
   ...alteringCommands,
   ...dropCommands,
+  deleteDocument,
   search,
   ...aggregateCommands,
   tagValues,

@@ -11,7 +11,13 @@ import { LongStore } from './pieces/long-store.js';
 import { prepareCommand } from './prepare.js';
 import { ForwardedRead, route } from './router.js';
 import { track } from './tracked-calls.js';
-import { startAcross, startAsStep, startFlush, startScript } from './transactions/start-run.js';
+import {
+  startAcross,
+  startAsStep,
+  startFlush,
+  startScript,
+  startTogether,
+} from './transactions/start-run.js';
 import { mayUseHotCache, mustAskLeaderAboutExpiry, mustBeStep, stepRefusal, wayOfCommand } from './ways.js';
 
 /**
@@ -54,6 +60,12 @@ export class Executor extends ExecHost {
   /** See `ServerContext.executeAsStep`. */
   executeAsStep(client: ClientState, argv: readonly string[], done: ReplyDone): void {
     startAsStep(this, this.callFor(client, argv, this.server.table.named(argv[0])!, QUORUM, done));
+  }
+
+  /** See `ServerContext.executeAll`. */
+  executeAll(client: ClientState, commands: readonly (readonly string[])[], done: ReplyDone): void {
+    const queued = commands.map((argv) => ({ argv, row: this.server.table.named(argv[0])!, db: client.db }));
+    startTogether(this, this.callFor(client, commands[0], queued[0].row, QUORUM, done), queued);
   }
 
   private callFor(

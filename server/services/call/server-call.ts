@@ -234,6 +234,12 @@ export interface ServerContext {
   ): void;
   /** Runs a command that names no keys as an atomic step of its own, which may touch any key. */
   executeAsStep(client: ClientState, argv: readonly string[], done: (reply: ReplyBytes) => void): void;
+  /** Runs commands with keys as one transaction. The reply is their first error, or else their last reply. */
+  executeAll(
+    client: ClientState,
+    commands: readonly (readonly string[])[],
+    done: (reply: ReplyBytes) => void,
+  ): void;
   /** Returns the error line that says why this node does not serve keys yet. */
   formingText(): string;
   /** Returns the ring and which members are up, or null while the cluster is forming. */

@@ -1,5 +1,6 @@
 // The modules of Redis whose commands are built in. Libraries look for them before they use these commands.
 
+import { hasSearch } from '../../../cluster/ring/index.js';
 import type { ReplyFields } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../call/index.js';
 import { type DataType, dataTypes, typeOfGroup } from '../data-types/index.js';
@@ -20,7 +21,8 @@ export function moduleOfGroup(group: string): string | undefined {
 /** Leaves out search if the cluster refuses its writes, so that a program keeps using its fallback. */
 function modulesOf(server: ServerContext): readonly Module[] {
   const ofTypes = [...new Map(dataTypes().map(({ module }) => [module.name, module])).values()];
-  return server.topology()?.unsharded === false ? ofTypes : ofTypes.toSpliced(1, 0, SEARCH);
+  const topology = server.topology();
+  return topology !== null && !hasSearch(topology) ? ofTypes : ofTypes.toSpliced(1, 0, SEARCH);
 }
 
 /** Returns the list that MODULE LIST and HELLO give. */

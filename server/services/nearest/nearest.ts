@@ -45,6 +45,8 @@ export interface NearestQuery {
   /** Allows an approximate search. It is 1 by default, and more finds more. */
   readonly effort?: number | undefined;
   readonly only?: ReadonlySet<string> | undefined;
+  /** No label is wanted for which this returns false. It is asked only about near ones. */
+  readonly accepts?: ((label: string) => boolean) | undefined;
   /** Lets other work run. */
   pause(): Task<void>;
   /** Runs before each pass, and loads or measures all vectors that the table lacks. */
@@ -105,7 +107,9 @@ export class Nearest {
   private *pass(reach: number): Task<Shortlist> {
     const { table, query, given, only } = this;
     const isWanted = (label: string): boolean =>
-      (given.size === 0 || !given.has(label)) && only?.has(label) !== false;
+      (given.size === 0 || !given.has(label)) &&
+      only?.has(label) !== false &&
+      query.accepts?.(label) !== false;
     const shortlist = new Shortlist(STREAM_WIDTH, reach, isWanted);
     this.counts.passes++;
     table.touch();
@@ -158,7 +162,7 @@ export class Nearest {
       table.touch();
     };
     const measure: Measure = (label, vectors) => {
-      if (this.only?.has(label) === false) return;
+      if (this.only?.has(label) === false || query.accepts?.(label) === false) return;
       open ??= this.streamBlock();
       for (const vector of vectors) {
         open.block.write(open.block.take(label), vector);

@@ -5,7 +5,7 @@ import { Spool, type SpoolMemory } from '../../../storage/records/index.js';
 import { joinLazily, unpackStrings } from '../../../storage/values/index.js';
 import type { Text } from '../table/index.js';
 import { KEY_OVERHEAD, type Part, TOO_MANY_KEYS } from './query.js';
-import { Result } from './share.js';
+import { Result } from './share-output.js';
 import type { QueryWorld } from './world.js';
 
 /** Longer parts are refused, because they wait on the disk of the client's node. Tests lower it. */
@@ -17,7 +17,7 @@ export interface Gathered {
   /** The keys of the parts may take this much memory. */
   readonly mostBytes: number;
   /** Returns the error line if the user may not read the key, and otherwise undefined. */
-  denialOf(key: string): string | undefined;
+  denialOf?(key: string): string | undefined;
   /** Returns false once the client has left. */
   isWanted(): boolean;
   done(failure: string | null): void;
@@ -143,7 +143,7 @@ export class Gathering {
     for (let i = 0; i < pairs.length; i += 2) {
       const key = pairs[i];
       if (parts.at(-1)?.key !== key) {
-        const denial = this.query.denialOf(key);
+        const denial = this.query.denialOf?.(key);
         if (denial !== undefined) return denial;
         parts.push(new SpooledPart(key, spool));
         received.keyBytes += key.length + KEY_OVERHEAD;

@@ -4,4 +4,5 @@ export { type FarLink, findFarLinks } from './far-links.js';
 export type { Gathering } from './gathering.js';
 export { CANDIDATES_QUERY } from './majority.js';
 export { Queries } from './queries.js';
-export type { Clauses, ParseQuery, Part, Query } from './query.js';
+export { type Clauses, type ParseQuery, type Part, type Query, TOO_MANY_KEYS } from './query.js';
+export { Result, ShareOutput } from './share-output.js';

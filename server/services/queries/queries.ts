@@ -1,4 +1,5 @@
 import type { ReadJob, SlotRanges } from '../../../cluster/consensus/index.js';
+import type { Subject } from '../../../cluster/keyspace/index.js';
 import { Lines } from '../../../cluster/lines.js';
 import type { Operation } from '../../../cluster/replication/index.js';
 import { SpoolMemory } from '../../../storage/records/index.js';
@@ -8,7 +9,8 @@ import { type Gathered, Gathering } from './gathering.js';
 import { StepLookups } from './in-step.js';
 import { answerCandidates } from './majority.js';
 import { type Query, TOO_MANY_KEYS } from './query.js';
-import { Result, Share } from './share.js';
+import { Share } from './share.js';
+import { Result } from './share-output.js';
 import type { QueryWorld } from './world.js';
 
 /**
@@ -21,7 +23,7 @@ const SPOOL_SHARE = 1 / 16;
 const GAVE_WAY = 'ERR the query was dropped, because its client has closed the connection and others wait';
 
 /** A client's query. */
-interface Asked extends Pick<Gathered, 'denialOf' | 'isWanted'> {
+interface Asked extends Required<Pick<Gathered, 'denialOf' | 'isWanted'>> {
   /** The arguments, with the command's name in the table. */
   readonly argv: readonly string[];
   readonly resp: RespVersion;
@@ -87,17 +89,31 @@ export class Queries {
     const { argv, resp, db, kind, denialOf, isWanted } = asked;
     const request = packStrings([String(resp), String(db), String(mostBytes), ...argv]);
     if (request === undefined) return done('ERR the arguments of the query are too long');
+    this.gatherShares({ request, mostBytes, denialOf, isWanted }, { db, kind }, done);
+  }
+
+  /**
+   * Has all leaders run the request, without waiting for a turn. With a `subject` they answer at one moment.
+   * `done` gets an error line, or a `Gathering` that it must close.
+   */
+  gatherShares(
+    asked: Omit<Gathered, 'done'>,
+    subject: Subject | undefined,
+    done: (result: Gathering | string) => void,
+  ): void {
     const { world, memory } = this;
     let gathering: Gathering;
-    const start = (leaderReads: QueryWorld['leaderReads'], ended: Gathered['done']): (() => void) => {
-      const query = { request, mostBytes, denialOf, isWanted, done: ended };
-      gathering = new Gathering({ ...world, leaderReads }, memory, query);
+    const start = (moment: QueryWorld['leaderReads'] | undefined, ended: Gathered['done']): (() => void) => {
+      gathering = new Gathering({ ...world, leaderReads: moment ?? world.leaderReads }, memory, {
+        ...asked,
+        done: ended,
+      });
       gathering.start();
       return gathering.close;
     };
     const end: Gathered['done'] = (failure) => done(failure ?? gathering);
-    if (world.moments.areOffered) world.moments.read({ db, kind, start, isWanted, done: end });
-    else start(world.leaderReads, end);
+    if (subject === undefined) start(undefined, end);
+    else world.moments.read({ ...subject, start, isWanted: asked.isWanted, done: end });
   }
 
   /** Runs this node's share of a query, as the leader of the job's slots. */

@@ -7,7 +7,6 @@ import {
   chunksOf,
   type KeyRecord,
   NamedElements,
-  packStrings,
   UnreadablePage,
   visible,
 } from '../../../storage/values/index.js';
@@ -16,25 +15,15 @@ import { Candidates, filledSet, type Lookup, lookUp } from './lookup.js';
 import { candidatesOfMajority, refresh } from './majority.js';
 import { Moment } from './moment.js';
 import type { Query } from './query.js';
+import { Result, SHARE, ShareOutput } from './share-output.js';
 import { Interrupted, type QueryWorld } from './world.js';
 
-/** The first character of a share's result. The last piece follows `Parts`, and an error line `Failed`. */
-export const Result = { Parts: 'P', Failed: 'F' } as const;
-
-/** Tests lower these limits. */
-export const SHARE = {
-  /** A piece has keys and texts of about this many bytes, in pairs. A text may go on in the next piece. */
-  pieceBytes: 256 * 1024,
-  /** The most memory for records that writes replace meanwhile. Further ones are read from the disk. */
-  oldBytes: 8 << 20,
-};
 const KEYS_AT_ONCE = 128;
 /** Other work may run after this many keys or pieces of a part. */
 const STEPS_AT_ONCE = 16;
 
 export class Share {
-  private piece: string[] = [];
-  private pieceBytes = 0;
+  private readonly output: ShareOutput;
   private steps = 0;
   private now: number;
   private moment: Moment | undefined;
@@ -47,6 +36,7 @@ export class Share {
     private readonly failed: (error: Error) => void,
   ) {
     this.now = world.clock.now();
+    this.output = new ShareOutput(job);
   }
 
   /** Call this when the job has passed its barrier. */
@@ -68,7 +58,7 @@ export class Share {
     } finally {
       this.moment?.close();
     }
-    job.done(Result.Parts + packStrings(this.piece));
+    job.done(this.output.result);
   }
 
   /** Where each slot has a register of its own, the coordinator may lack writes. */
@@ -114,34 +104,20 @@ export class Share {
   private *sendPart(key: string, elements: NamedElements): Task<void> {
     const link = this.linkOf(key, elements);
     const linked = link === undefined ? undefined : this.elementsOf((yield* this.moment!.read([link]))[0]);
-    this.add(key, '');
+    this.output.add(key, '');
     for (const text of this.query.partOf(key, elements, linked)) {
-      this.add(key, text);
+      this.output.add(key, text);
       if (this.isDue()) yield* this.pause();
     }
   }
 
-  private add(key: string, text: string): void {
-    const { piece } = this;
-    if (piece.at(-2) === key) piece[piece.length - 1] += text;
-    else {
-      piece.push(key, text);
-      this.pieceBytes += key.length + 1;
-    }
-    this.pieceBytes += text.length;
-  }
-
   private isDue(): boolean {
-    return ++this.steps >= STEPS_AT_ONCE || this.pieceBytes >= SHARE.pieceBytes;
+    return ++this.steps >= STEPS_AT_ONCE || this.output.isFull;
   }
 
   private *pause(): Task<void> {
     const { job } = this;
-    if (this.pieceBytes >= SHARE.pieceBytes) {
-      const piece = packStrings(this.piece)!;
-      [this.piece, this.pieceBytes] = [[], 0];
-      yield* wait((resume) => job.send(piece, resume));
-    }
+    yield* this.output.sendIfFull();
     this.steps = 0;
     yield* wait((resume) => this.world.work.soon(resume));
     if (job.isAbandoned) throw new Interrupted();

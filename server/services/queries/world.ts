@@ -13,7 +13,7 @@ export interface QueryWorld {
   readonly coordinator: Pick<Coordinator, 'reads' | 'ledger'>;
   readonly registers: Pick<Registers, 'held' | 'isCaughtUp' | 'shardLeader'>;
   readonly leaderReads: Pick<LeaderReads, 'start' | 'sharesOf'>;
-  readonly moments: Pick<ClusterMoments, 'areOffered' | 'read'>;
+  readonly moments: Pick<ClusterMoments, 'read'>;
   readonly clock: Clock;
   readonly work: LongWork;
   /** `max-command-memory`, in bytes. */

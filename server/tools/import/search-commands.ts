@@ -29,8 +29,8 @@ export function asApproximate(create: Argv): Argv {
 }
 
 /** Returns why the target would refuse this search command, as far as the command itself shows. */
-export function searchObjection(argv: Argv, { mode }: Limits): string | undefined {
-  if (mode === 'sharded') return 'a sharded cluster cannot have search indexes';
+export function searchObjection(argv: Argv, { hasSearch }: Limits): string | undefined {
+  if (!hasSearch) return 'search indexes need shards or an unsharded cluster, and release 0.39 for shards';
   try {
     if (/create/i.test(argv[0])) filterOf(parseCreate(argv));
     // Without its ADD, FT.ALTER reads like the FT.CREATE of the new fields.

@@ -28,6 +28,7 @@ export type TargetAddress = NodeAddress | (() => Duplex);
 /** The target's mode and limits, from its reply to KV.IMPORT. */
 export interface Limits {
   readonly mode: 'single' | 'unsharded' | 'sharded';
+  readonly hasSearch: boolean;
   readonly databases: number;
   readonly valueBytes: number;
   readonly siblings: number;
@@ -230,6 +231,7 @@ export class Target {
     const { address } = this;
     this.limits = {
       mode: fields.get('mode') as Limits['mode'],
+      hasSearch: fields.get('mode') !== 'sharded' || Number(fields.get('has-search')) === 1,
       databases: Number(fields.get('databases')),
       valueBytes: Number(fields.get('max-value-bytes')),
       siblings: Number(fields.get('max-siblings')),

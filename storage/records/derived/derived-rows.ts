@@ -191,6 +191,7 @@ export class DerivedRows {
     const isPending = set.rowsSeq > this.host.committedSeq && this.isChanging(set, entry);
     if (!keepsRows || isPending) this.note(set, entry, before, record);
     set.changedSeq = this.host.currentSeq;
+    set.puts++;
     if (set.watchers.size === 0) return;
     for (const watcher of set.watchers) watcher.replacing?.(entry.key, entry.lost ? null : before, record);
   }

@@ -75,6 +75,8 @@ export class DerivedSet {
   deferred = 0;
   /** The last commit that changes a record of the set. */
   changedSeq = 0;
+  /** Counts the puts of the set's records in this process. */
+  puts = 0;
   /** The last commit that may change a row of the set. */
   rowsSeq = 0;
   isDropped = false;

@@ -2,7 +2,7 @@
 
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { Errors } from '../../../protocol/resp/index.js';
+import { Errors, isError } from '../../../protocol/resp/index.js';
 import type { ServerContext } from '../../../services/call/index.js';
 import type {
   ClientState,
@@ -105,6 +105,16 @@ export function startAsStep(executor: ExecHost, call: CommandCall): void {
   const input = { ...inputOf(call, [{ argv, row, db }], []), alsoTakes: () => true };
   startExec(executor, input, (outcome) =>
     outcome instanceof Failure ? call.finish(outcome) : call.answered(outcome![0]),
+  );
+}
+
+/** Starts the server's own commands as one transaction. The call stands for them all. */
+export function startTogether(executor: ExecHost, call: CommandCall, queued: OwnInput['queued']): void {
+  call.isFannedOut = true;
+  startExec(executor, inputOf(call, queued, []), (outcome) =>
+    outcome instanceof Failure
+      ? call.finish(outcome)
+      : call.answered(outcome!.find(isError) ?? outcome!.at(-1)!),
   );
 }
 

@@ -3,21 +3,27 @@ import { RowBudget } from './budget.js';
 import { Plan } from './plan.js';
 import type { AggregateRequest } from './request.js';
 import { Result } from './result.js';
+import type { Stage } from './stages.js';
 import { HIDDEN, type Row, shownName, type Value } from './values.js';
 
-/** One run of a pipeline: `add` each hit, run `finish` to its end, and read the `result`. */
+/**
+ * One run of a pipeline: `add` each hit, run `finish` to its end, and read the `result`. With shards each
+ * leader adds its hits, and sends what its first stage with a state has kept. The client's node merges that,
+ * and finishes.
+ */
 export class Aggregation {
   readonly result = new Result();
   private readonly budget: RowBudget;
   private readonly plan: Plan;
 
   constructor(
-    private readonly request: AggregateRequest,
+    readonly request: AggregateRequest,
     mostBytes: number,
     random: () => number,
+    hasShares = false,
   ) {
     this.budget = new RowBudget(mostBytes);
-    this.plan = new Plan(request, this.budget, random);
+    this.plan = new Plan(request, this.budget, random, hasShares);
   }
 
   /** Takes the hits that an index has cached. It is undefined if the order of the hits selects the rows. */
@@ -44,19 +50,43 @@ export class Aggregation {
   add(hit: Hit): boolean {
     this.budget.nextRow();
     this.feed(this.plan.loader.rowOf(hit), 0);
+    return this.wantsMore;
+  }
+
+  private get wantsMore(): boolean {
     return this.request.countsAll || !this.plan.stages.some(({ isFull }) => isFull);
+  }
+
+  private get firstKeeper(): Stage | undefined {
+    return this.plan.stages.find(({ save }) => save);
+  }
+
+  /** An undefined only offers a pause. */
+  save(): Iterable<Value | undefined> {
+    return this.firstKeeper?.save?.() ?? this.result.take(Infinity).rows;
+  }
+
+  merge(saved: Value): void {
+    const { firstKeeper } = this;
+    this.budget.nextRow();
+    if (firstKeeper === undefined) this.budget.keep(this.result.add(saved as Value[]));
+    else firstKeeper.merge!(saved);
   }
 
   /** Empties the stages that keep rows. The caller may pause after each row. */
   *finish(): Generator<void> {
-    const { stages, grouped } = this.plan;
+    const { stages, grouped, arrival } = this.plan;
     for (const [at, stage] of stages.entries())
       for (const row of stage.drain?.() ?? []) {
         this.budget.nextRow();
         if (row !== undefined) this.feed(row, at + 1);
         yield;
+        if (stage === arrival && row !== undefined && !this.wantsMore) break;
       }
-    for (const { cut = 0 } of stages.slice(grouped)) this.result.total += cut;
+    // One index gives only the nearest hits, and stops at the end of a page unless all are to be counted.
+    const { countsAll, selection } = this.request;
+    const uncounted = countsAll && selection.query.knn === undefined ? undefined : arrival;
+    for (const stage of stages.slice(grouped)) if (stage !== uncounted) this.result.total += stage.cut ?? 0;
   }
 
   private feed(row: Row, from: number): void {

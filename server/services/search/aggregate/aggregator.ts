@@ -52,16 +52,37 @@ export class Aggregator {
   }
 
   aggregate(call: AggregateCall): void {
+    this.collect(call, false, (aggregation) => this.inSlices(call, this.finish(call, aggregation)));
+  }
+
+  /** Runs a leader's share. `send` gets the items for `Aggregation.merge`, and ends the call. */
+  share(call: AggregateCall, send: (items: Iterable<unknown>) => void): void {
+    this.collect(call, true, (aggregation) => send(aggregation.save()));
+  }
+
+  /** Returns the aggregation that merges all shares. It must then go to `finish`. */
+  join(definition: IndexDefinition, argv: readonly string[], mostBytes: number): Aggregation {
+    return this.begin(definition, argv, mostBytes, true);
+  }
+
+  private begin(
+    definition: IndexDefinition,
+    argv: readonly string[],
+    mostBytes: number,
+    hasShares: boolean,
+  ): Aggregation {
+    const request = new AggregateRequest(definition, argv);
+    return new Aggregation(request, shareOf(mostBytes, ROWS_SHARE), () => this.random.next(), hasShares);
+  }
+
+  private collect(call: AggregateCall, isShare: boolean, done: (aggregation: Aggregation) => void): void {
     const { index, argv, mostBytes } = call;
-    const request = new AggregateRequest(index.definition, argv);
-    const kept = shareOf(mostBytes, ROWS_SHARE);
-    const aggregation = new Aggregation(request, kept, () => this.random.next());
+    const aggregation = this.begin(index.definition, argv, mostBytes, isShare);
     index.each(
-      request.selection,
-      mostBytes - kept,
+      aggregation.request.selection,
+      mostBytes - shareOf(mostBytes, ROWS_SHARE),
       (hit) => aggregation.add(hit),
-      (error) =>
-        error === null ? this.inSlices(call, this.finish(call, request, aggregation)) : call.fail(error),
+      (error) => (error === null ? done(aggregation) : call.fail(error)),
       aggregation.sink,
     );
   }
@@ -77,11 +98,16 @@ export class Aggregator {
     call.done();
   }
 
-  private *finish(
-    { index, reply, isAbandoned }: AggregateCall,
-    { cursor }: AggregateRequest,
+  /** Writes the reply. The caller may pause after each row. */
+  *finish(
+    {
+      index,
+      reply,
+      isAbandoned,
+    }: Pick<AggregateCall, 'reply' | 'isAbandoned'> & { readonly index: { readonly id: string } },
     aggregation: Aggregation,
   ): Generator<void> {
+    const { cursor } = aggregation.request;
     for (const _ of aggregation.finish()) {
       yield;
       if (isAbandoned?.()) throw new CommandError('ERR the aggregation was abandoned');

@@ -13,6 +13,12 @@ const CURSOR_BYTES = 1024;
 /** Ids are random, so that a new leader does not take a former leader's cursor for one of its own. */
 const IDS = 2 ** 31 - 1;
 
+/** The numbers of open cursors. */
+export interface CursorFigures {
+  readonly all: number;
+  readonly ofIndex: number;
+}
+
 interface Cursor {
   readonly index: string;
   readonly result: Result;
@@ -35,10 +41,8 @@ export class Cursors {
     private readonly mostBytes: () => number,
   ) {}
 
-  /** Returns the `cursor_stats` of FT.INFO. */
-  figures(index: string): Record<string, bigint> {
-    const [all, capacity, own] = [this.open.size, CURSORS_PER_INDEX, this.count(index)].map(BigInt);
-    return { global_idle: all, global_total: all, index_capacity: capacity, index_total: own };
+  figures(index: string): CursorFigures {
+    return { all: this.open.size, ofIndex: this.count(index) };
   }
 
   private count(index: string): number {

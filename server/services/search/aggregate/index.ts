@@ -1,6 +1,7 @@
 // The pipeline of FT.AGGREGATE, and its cursors. It is fed with hits, and knows no storage.
 
 export { Aggregator } from './aggregator.js';
-export { NO_CURSOR } from './cursors.js';
+export { CURSORS_PER_INDEX, type CursorFigures, NO_CURSOR } from './cursors.js';
 export { filterOf } from './index-filter.js';
 export { AggregateRequest } from './request.js';
+export type { Value } from './values.js';

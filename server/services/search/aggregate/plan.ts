@@ -10,6 +10,7 @@ import { compare, HIDDEN, isTrue, ORIGIN, type Row, shownName, sortOrder } from 
 
 /** The number of rows that a SORTBY without MAX or LIMIT gives. */
 const DEFAULT_SORTED = 10;
+const DISTANCE = `${HIDDEN}distance`;
 
 /** Turns a request's steps into stages, and checks that each step finds the properties that it names. */
 export class Plan {
@@ -21,6 +22,11 @@ export class Plan {
   grouped = 0;
   /** True if a LIMIT takes some of the hits in the order in which they come. */
   dependsOnOrder = false;
+  /**
+   * With shards, the sort that takes the place of the order in which one index would give the hits: by their
+   * distance for KNN, and by their keys for a page without SORTBY.
+   */
+  arrival: Sort | undefined;
   /** True once the order of the rows does not depend on that of the hits. */
   private isSorted = false;
   /** The properties that the steps so far have read. */
@@ -31,10 +37,25 @@ export class Plan {
     private readonly request: AggregateRequest,
     private readonly budget: RowBudget,
     private readonly random: () => number,
+    private readonly hasShares: boolean,
   ) {
     this.loader = new RowLoader(request, budget);
     this.columns = new Set(this.loader.readers.keys());
+    const { knn } = request.selection.query;
+    if (hasShares && knn !== undefined) {
+      this.loader.readers.set(DISTANCE, { read: (hit) => hit.distances.get(knn.alias) });
+      this.addArrival(
+        knn.count,
+        (a, b) => compare(a.get(DISTANCE)!, b.get(DISTANCE)!) || compareOrigins(a, b),
+      );
+    }
     for (const step of request.steps) this.add(step);
+  }
+
+  private addArrival(count: number, order: (a: Row, b: Row) => number): void {
+    this.arrival = new Sort(order, count, this.budget);
+    this.stages.push(this.arrival);
+    this.loader.keepsOrigin = true;
   }
 
   private add(step: Step): void {
@@ -113,13 +134,15 @@ export class Plan {
         const found = sortOrder(a.get(property), b.get(property), isDescending);
         if (found !== 0) return found;
       }
-      return byOrigin ? compare(a.get(ORIGIN)!, b.get(ORIGIN)!) : 0;
+      return byOrigin ? compareOrigins(a, b) : 0;
     };
     if (keys.length > 0 || (byOrigin && this.grouped > 0)) {
       this.stages.push(new Sort(order, offset + count, this.budget));
       this.loader.keepsOrigin ||= this.grouped === 0;
       this.isSorted = true;
-    } else if (byOrigin && count > 0) this.dependsOnOrder = true;
+    } else if (byOrigin && count > 0 && !this.hasShares) this.dependsOnOrder = true;
+    else if (byOrigin && count > 0 && !this.stages.some(({ save }) => save))
+      this.addArrival(offset + count, compareOrigins);
     this.stages.push(new Limit(offset, offset + count));
   }
 
@@ -138,6 +161,10 @@ export class Plan {
       this.columns.add(name);
     else throw new CommandError(`Property \`${shown(name)}\` not loaded nor in ${where}`);
   }
+}
+
+function compareOrigins(a: Row, b: Row): number {
+  return compare(a.get(ORIGIN)!, b.get(ORIGIN)!);
 }
 
 function move(row: Row, from: string, to: string): void {

@@ -14,6 +14,9 @@ export interface Accumulator {
   /** `count` equal rows come as one only if no reducer reads a property. */
   add(row: Row, count: number): void;
   result(): Value;
+  /** Returns the state that a share sends. */
+  save(): Value[];
+  merge(saved: Value[]): void;
 }
 
 export type Reducer = () => Accumulator;
@@ -35,6 +38,10 @@ function count(): Accumulator {
       rows += more;
     },
     result: () => rows,
+    save: () => [rows],
+    merge: ([more]) => {
+      rows += more as number;
+    },
   };
 }
 
@@ -58,12 +65,14 @@ function eachNumber(property: string, visit: (x: number) => void): Accumulator['
 interface Statistic {
   add(x: number): void;
   result(): number;
+  save(): Value[];
+  merge(saved: Value[]): void;
 }
 
 function ofNumbers(make: () => Statistic): Maker {
   return (property) => {
-    const { add, result } = make();
-    return { add: eachNumber(property, add), result };
+    const statistic = make();
+    return { ...statistic, add: eachNumber(property, statistic.add) };
   };
 }
 
@@ -81,6 +90,11 @@ function withoutOverflow(make: () => Statistic): Maker {
     return {
       add,
       result: () => (Number.isFinite(plain.result()) ? plain.result() : scaled.result() / SCALE),
+      save: () => [plain.save(), scaled.save()],
+      merge: ([first, second]) => {
+        plain.merge(first as Value[]);
+        scaled.merge(second as Value[]);
+      },
     };
   });
 }
@@ -96,11 +110,15 @@ function fold(
       sofar = step(sofar, x);
       seen++;
     };
-    return { add, result: () => end(sofar, seen) };
+    const merge = (saved: Value[]): void => {
+      const [other, more] = saved as number[];
+      [sofar, seen] = [step(sofar, other), seen + more];
+    };
+    return { add, merge, result: () => end(sofar, seen), save: () => [sofar, seen] };
   };
 }
 
-/** The deviation of a sample, by Welford's method. */
+/** The deviation of a sample, by Welford's method. Two samples are joined by Chan's. */
 function deviation(): Statistic {
   let [seen, mean, squares] = [0, 0, 0];
   const add = (x: number): void => {
@@ -108,31 +126,46 @@ function deviation(): Statistic {
     mean += distance / ++seen;
     squares += distance * (x - mean);
   };
-  return { add, result: () => (seen < 2 ? 0 : Math.sqrt(squares / (seen - 1))) };
+  const merge = (saved: Value[]): void => {
+    const [more, otherMean, otherSquares] = saved as number[];
+    if (more === 0) return;
+    const [distance, share] = [otherMean - mean, more / (seen + more)];
+    squares += otherSquares + (seen === 0 ? 0 : distance * distance * seen * share);
+    [mean, seen] = [mean + distance * share, seen + more];
+  };
+  const result = (): number => (seen < 2 ? 0 : Math.sqrt(squares / (seen - 1)));
+  return { add, merge, result, save: () => [seen, mean, squares] };
 }
 
 function distinct(end: (values: Map<string, Value>) => Value): Maker {
   return (property, { budget }) => {
     const values = new Map<string, Value>();
-    const add = eachValue(property, (value) => {
+    const take = (value: Value): void => {
       const identity = identityOf(value);
       if (values.has(identity)) return;
       budget.keep(sizeOf(identity) + sizeOf(value));
       values.set(identity, value);
-    });
-    return { add, result: () => end(values) };
+    };
+    return {
+      add: eachValue(property, take),
+      result: () => end(values),
+      save: () => [...values.values()],
+      merge: (saved) => saved.forEach(take),
+    };
   };
 }
 
 function quantile(share: number): Maker {
   return (property, { budget }) => {
     const numbers: number[] = [];
-    const add = eachNumber(property, (x) => {
+    const take = (x: number): void => {
       budget.keep(NUMBER_BYTES);
       numbers.push(x);
-    });
+    };
     return {
-      add,
+      add: eachNumber(property, take),
+      save: () => numbers,
+      merge: (saved) => (saved as number[]).forEach(take),
       result: () =>
         new Float64Array(numbers).sort()[Math.max(0, Math.ceil(share * numbers.length) - 1)] ?? NaN,
     };
@@ -150,7 +183,20 @@ function sample(size: number): Maker {
       budget.keep(sizeOf(value) - (at < chosen.length ? sizeOf(chosen[at]) : 0));
       chosen[at] = value;
     });
-    return { add, result: () => chosen };
+    // Each place goes to one of the two samples, with the chance of the values that they still stand for.
+    const merge = ([more, ...others]: Value[]): void => {
+      const samples = [chosen.splice(0), others];
+      const left = [seen, more as number];
+      seen += left[1];
+      budget.keep(-sizeOf(samples[0]));
+      while (chosen.length < Math.min(size, seen)) {
+        const from = Number(random() * (left[0] + left[1]) >= left[0]);
+        left[from]--;
+        chosen.push(...samples[from].splice(Math.floor(random() * samples[from].length), 1));
+      }
+      budget.keep(sizeOf(chosen));
+    };
+    return { add, merge, result: () => chosen, save: () => [seen, ...chosen] };
   };
 }
 
@@ -158,15 +204,17 @@ function first(by: string | undefined, isDescending: boolean): Maker {
   return (property, { budget }) => {
     let best: Value[] = [];
     budget.keep(VALUE_BYTES);
+    const take = (value: Value, rank: Value): void => {
+      if (best.length > 0 && sortOrder(rank, best[1], isDescending) >= 0) return;
+      budget.keep(-sizeOf(best));
+      best = [value, rank];
+      budget.keep(sizeOf(best));
+    };
     return {
-      add(row) {
-        const rank = by === undefined ? null : (row.get(by) ?? null);
-        if (best.length > 0 && sortOrder(rank, best[1], isDescending) >= 0) return;
-        budget.keep(-sizeOf(best));
-        best = [row.get(property) ?? null, rank];
-        budget.keep(sizeOf(best));
-      },
+      add: (row) => take(row.get(property) ?? null, by === undefined ? null : (row.get(by) ?? null)),
       result: () => best[0],
+      save: () => best,
+      merge: ([value, rank]) => take(value, rank),
     };
   };
 }

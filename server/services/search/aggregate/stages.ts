@@ -18,6 +18,10 @@ export interface Stage {
   readonly cut?: number;
   /** True if no further row can pass. */
   readonly isFull?: boolean;
+  /** Gives out what a share's stage has kept, in place of `drain`. An undefined only offers a pause. */
+  save?(): Iterable<Value | undefined>;
+  /** Takes one item of another node's `save`. */
+  merge?(saved: Value): void;
 }
 
 export class Limit implements Stage {
@@ -40,6 +44,15 @@ export class Limit implements Stage {
     if (!passes) this.cut += count;
     this.isFull = this.seen >= this.end;
     return passes;
+  }
+
+  /** A share's first limit lets no row pass, or else a sort precedes it. */
+  save(): Iterable<Value> {
+    return [this.cut];
+  }
+
+  merge(saved: Value): void {
+    this.push(new Map(), saved as number);
   }
 }
 
@@ -81,6 +94,16 @@ export class Sort implements Stage {
       yield row;
     }
   }
+
+  *save(): Iterable<Value | undefined> {
+    yield this.cut;
+    for (const row of this.drain()) yield row && [...row];
+  }
+
+  merge(saved: Value): void {
+    if (typeof saved === 'number') this.cut += saved;
+    else this.push(new Map(saved as [string, Value][]));
+  }
 }
 
 interface Group {
@@ -116,6 +139,18 @@ export class Grouping implements Stage {
       const all = [...values, ...accumulators.map((each) => each.result())];
       yield new Map(this.columns.map((name, i) => [name, all[i]])).set(ORIGIN, identity);
     }
+  }
+
+  *save(): Iterable<Value> {
+    for (const [identity, { values, accumulators }] of this.groups) {
+      this.groups.delete(identity);
+      yield [values, ...accumulators.map((each) => each.save())];
+    }
+  }
+
+  merge(saved: Value): void {
+    const [values, ...states] = saved as Value[][];
+    for (const [i, accumulator] of this.groupOf(values).accumulators.entries()) accumulator.merge(states[i]);
   }
 
   /** A row with lists belongs to one group for each combination of their items. */

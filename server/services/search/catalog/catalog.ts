@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { Refusal, unlessRefused } from '../../../protocol/resp/index.js';
 import { filterOf } from '../aggregate/index.js';
 import { createArguments, type IndexDefinition, parseCreate } from '../query/index.js';
@@ -12,6 +13,15 @@ export interface ListedIndex {
   readonly id: string;
   readonly definition: IndexDefinition;
   readonly aliases: readonly string[];
+}
+
+const versions = new WeakMap<IndexDefinition, string>();
+
+/** Identifies an index with its present fields, so that all shares of a read use the same. */
+export function versionOf({ id, definition }: ListedIndex): string {
+  const version = versions.get(definition) ?? hash('sha256', JSON.stringify([id, definition]), 'base64');
+  versions.set(definition, version);
+  return version;
 }
 
 /** An index on disk and on the wire. `words` is the FT.CREATE that makes it. */

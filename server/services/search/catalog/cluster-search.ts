@@ -1,6 +1,7 @@
 import type { LeaderReads } from '../../../../cluster/consensus/index.js';
 import type { Clock, Random } from '../../../../cluster/environment.js';
 import type { VotedFact } from '../../../../cluster/facts/index.js';
+import type { Subject } from '../../../../cluster/keyspace/index.js';
 import { Lines } from '../../../../cluster/lines.js';
 import { randomId } from '../../../../cluster/membership/index.js';
 import type { MemoryLedger } from '../../../../cluster/memory-ledger.js';
@@ -8,7 +9,7 @@ import { TICK_MS } from '../../../../cluster/node-part.js';
 import type { HybridClock } from '../../../../cluster/versions/index.js';
 import { CommandError } from '../../../protocol/resp/index.js';
 import type { ClientState } from '../../client/index.js';
-import type { SearchIndex, SearchIndexes } from '../indexes/index.js';
+import type { IndexShare, SearchIndex, SearchIndexes } from '../indexes/index.js';
 import { copyArguments } from '../query/index.js';
 import { Catalog, type ListedIndex } from './catalog.js';
 import { ReadPlaces } from './read-turns.js';
@@ -56,13 +57,10 @@ export class ClusterSearch {
 
   /** Gives this node the indexes of the fact. After a SWAPDB they are built anew. */
   define(): void {
-    const { fact, indexes, database, hlc, clock } = this.world;
+    const { fact, indexes, database } = this.world;
     this.catalog = this.catalog.reread(fact.text);
     // This node's later writes must not be skipped, even if its clock is behind.
-    for (const { definition } of this.catalog.indexes) {
-      hlc.noteStored(definition.skipsUpTo ?? 0);
-      hlc.observe(definition.skipsUpTo ?? 0, clock.now());
-    }
+    for (const { definition } of this.catalog.indexes) this.passReading(definition.skipsUpTo ?? 0);
     const db = database();
     indexes.define(this.catalog.indexes.map((index) => ({ ...index, id: this.localId(index), db })));
   }
@@ -72,8 +70,19 @@ export class ClusterSearch {
   }
 
   /** Returns this node's rows of an index of `catalog`. */
-  open(index: ListedIndex, isAbandoned?: () => boolean, now?: number): SearchIndex {
-    return this.world.indexes.get(this.localId(index), isAbandoned, now)!;
+  open(index: ListedIndex, isAbandoned?: () => boolean, now?: number, share?: IndexShare): SearchIndex {
+    return this.world.indexes.get(this.localId(index), isAbandoned, now, share)!;
+  }
+
+  /** What a read of the index depends on. */
+  subjectOf(index: ListedIndex): Subject {
+    return { db: this.world.database(), set: this.localId(index) };
+  }
+
+  /** Makes this node's later writes have higher clock readings than this one. */
+  passReading(reading: number): void {
+    this.world.hlc.noteStored(reading);
+    this.world.hlc.observe(reading, this.world.clock.now());
   }
 
   /** Returns a clock reading between the writes that this node has seen and those that it will make. */
@@ -161,7 +170,8 @@ export class ClusterSearch {
     );
   }
 
-  private localId({ id }: ListedIndex): string {
+  /** The id of the index's rows and cursors. */
+  localId({ id }: ListedIndex): string {
     return `${id}.${this.world.database()}`;
   }
 }

@@ -42,7 +42,7 @@ export class Scan implements Candidates {
 
   *next(count: number): Task<readonly string[]> {
     const rows = yield* this.reading.rows(this.cursor, count);
-    const keys = rows.filter((row) => this.accepts(row)).map(({ key }) => key);
+    const keys = rows.filter((row) => this.accepts(row) && this.reading.isOwn(row.key)).map(({ key }) => key);
     if (!this.isWanted) this.cursor.skip(this.lastName!);
     return keys;
   }

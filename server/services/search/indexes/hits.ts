@@ -64,7 +64,7 @@ export class Hits {
   }
 
   *search(request: SearchRequest): Task<Found> {
-    const { offset, limit } = request;
+    const { offset, limit, mayBeShown } = request;
     const wanted = limit === 0 ? 0 : offset + limit;
     if (request.query.knn !== undefined) {
       const hits = yield* this.nearest(neededBy(request));
@@ -77,7 +77,7 @@ export class Hits {
     let total = 0;
     const visit = (hit: Hit): boolean => {
       // The documents before the page would only take memory.
-      if (wanted > 0) kept.add(hit, offset === 0 ? hit.document : undefined);
+      if (wanted > 0) kept.add(hit, offset === 0 && mayBeShown?.(hit) !== false ? hit.document : undefined);
       if (++total < wanted || known === undefined) return true;
       total = Math.max(total, known);
       return false;
@@ -93,7 +93,7 @@ export class Hits {
     };
     const endsSoon = known !== undefined && wanted <= Math.max(READING.rows, known * WALKED_SHARE);
     yield* this.run(visit, endsSoon ? undefined : fromCache);
-    const { page, lost } = yield* kept.takePage(offset);
+    const { page, lost } = yield* kept.takePage(offset, mayBeShown);
     for (const key of lost) this.cache.find(this.reading)?.replacing(key, null, null);
     return { total: total - lost.length, page };
   }

@@ -192,7 +192,7 @@ export class IndexBench extends StoreBench {
   }
 
   statistics(): IndexStatistics {
-    return this.ask((done) => this.index.statistics((statistics) => done(null, statistics)));
+    return this.ask((done) => this.index.statistics((error, statistics) => done(error, statistics!)));
   }
 
   version(type: Version['type'], payload: string, expireAt = 0, writer = this.writer): Version {

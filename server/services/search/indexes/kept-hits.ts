@@ -48,9 +48,12 @@ export class KeptHits {
   }
 
   /** Returns the hits from `offset` on, with their documents, and the keys whose documents are lost. */
-  *takePage(offset: number): Task<{ page: Hit[]; lost: string[] }> {
+  *takePage(offset: number, mayBeShown?: (rank: Rank) => boolean): Task<{ page: Hit[]; lost: string[] }> {
     const page = this.best.takeAll().splice(offset);
-    const bare = this.needed === null ? [] : page.filter(({ document }) => document === this.absent);
+    const bare =
+      this.needed === null
+        ? []
+        : page.filter((hit) => hit.document === this.absent && mayBeShown?.(hit) !== false);
     const byKey = new Map(bare.map((hit) => [hit.key, hit]));
     const keys = [...byKey.keys()];
     this.reading.wants = () => true;

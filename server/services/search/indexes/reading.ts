@@ -1,3 +1,4 @@
+import type { SlotRanges } from '../../../../cluster/consensus/index.js';
 import type { Clock } from '../../../../cluster/environment.js';
 import { type LongWork, type Task, wait } from '../../../../cluster/long-work.js';
 import { slotOf } from '../../../../cluster/ring/index.js';
@@ -107,6 +108,8 @@ export class Reading implements RowWatcher {
     readonly mostBytes: number,
     private readonly isAbandoned: () => boolean,
     readonly now = context.clock.now(),
+    /** With shards a node also holds slots that it does not lead, whose documents are no hits. */
+    readonly slots?: SlotRanges,
   ) {
     this.old = new OldRecords(context.store, set, mostBytes * READING.oldShare);
   }
@@ -124,14 +127,16 @@ export class Reading implements RowWatcher {
     this.isBroken = true;
   }
 
+  readonly isOwn = (key: string): boolean => this.slots === undefined || this.slots.has(slotOf(key));
+
   /** False for a field that FT.ALTER has added, until the fill ends. */
   hasRows({ id }: Field): boolean {
     return id + 1 < this.set.filledParts;
   }
 
-  /** Has `begin` set `total`. Call it in the turn in which the request starts. */
+  /** Has `begin` set `total`, if all slots count. Call it in the turn in which the request starts. */
   askForTotal(): void {
-    this.late = new LatePuts(this.context.store, this.definition);
+    if (this.slots === undefined) this.late = new LatePuts(this.context.store, this.definition);
   }
 
   /** Waits until the rows of all earlier puts can be read. */
@@ -203,7 +208,7 @@ export class Reading implements RowWatcher {
   *documents(keys: readonly string[], visit: Visit): Task<boolean> {
     const { store } = this.context;
     const { db } = this.set.definition;
-    let left = this.placesOf(keys);
+    let left = this.placesOf(keys.filter(this.isOwn));
     let viewed: ViewedRecords = new Map();
     while (left.length > 0) {
       const slice = { outcome: true as ReturnType<Visit>, needsView: false };

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
+import type { SlotRanges } from '../../../../cluster/consensus/index.js';
 import type { Log } from '../../../../cluster/environment.js';
-import { runTask, type Task, wait } from '../../../../cluster/long-work.js';
+import { runTask, settle, type Task, wait } from '../../../../cluster/long-work.js';
 import { type DerivedSet, parseDataKey, SUMS, whenCommitted } from '../../../../storage/records/index.js';
 import { SLOTS, UnreadablePage } from '../../../../storage/values/index.js';
 import { CommandError } from '../../../protocol/resp/index.js';
@@ -21,6 +22,7 @@ import { COUNTS, rowsOfRecord } from './document-rows.js';
 import { type Found, Hits } from './hits.js';
 import { ABANDONED, type ReadContext, Reading, readFailed } from './reading.js';
 import { ROW_LAYOUT } from './row-names.js';
+import { sumsOfShare } from './share-counts.js';
 import { tagValues } from './tag-values.js';
 import { VectorTables } from './vector-tables.js';
 
@@ -62,6 +64,13 @@ interface SearchContext extends ReadContext {
   readonly vectorMemory: VectorMemory;
   /** The setting `search-exact-vectors`. */
   readonly isAllExact: () => boolean;
+}
+
+/** The part of an index that a leader answers for. */
+export interface IndexShare {
+  readonly slots: SlotRanges;
+  /** Called when a read has fixed its moment. */
+  readonly onBegin?: (() => void) | undefined;
 }
 
 interface KnownIndex {
@@ -125,9 +134,14 @@ export class SearchIndexes {
   }
 
   /** Opens an index for one request. Its reads judge expiry by `now`, and end early once it `isAbandoned`. */
-  get(id: string, isAbandoned = (): boolean => false, now?: number): SearchIndex | undefined {
+  get(
+    id: string,
+    isAbandoned = (): boolean => false,
+    now?: number,
+    share?: IndexShare,
+  ): SearchIndex | undefined {
     const known = this.byId.get(id);
-    return known && new SearchIndex(this, id, known.definition, isAbandoned, now);
+    return known && new SearchIndex(this, id, known.definition, isAbandoned, now, share);
   }
 }
 
@@ -153,6 +167,7 @@ export class SearchIndex {
     readonly definition: IndexDefinition,
     private readonly isAbandoned: () => boolean,
     private readonly now?: number,
+    private readonly share?: IndexShare,
   ) {}
 
   /** A flush or damage replaces the set. It is undefined once the index is dropped. */
@@ -210,26 +225,29 @@ export class SearchIndex {
     runTask(this.answer(load, PRELOAD_BYTES, undefined, done));
   }
 
-  statistics(done: (statistics: IndexStatistics) => void): void {
-    runTask(this.count(done));
+  statistics(done: (error: Error | null, statistics?: IndexStatistics) => void): void {
+    runTask(settle(this.count(), done));
   }
 
-  private *count(done: (statistics: IndexStatistics) => void): Task<void> {
+  private *count(): Task<IndexStatistics> {
     const { store, clock } = this.all.context;
     const end = clock.elapsed() + STATISTICS_WAIT_MS;
     yield* this.until(({ isComplete }) => isComplete || clock.elapsed() >= end);
     yield* wait((resume) => whenCommitted(store, this.set?.changedSeq ?? 0, resume));
-    const { set } = this;
-    const sum = (place: number): number => set?.sum(place) ?? 0;
+    const { set, share, definition, isAbandoned, now } = this;
+    const sum =
+      set && share
+        ? yield* sumsOfShare(new Reading(this.all.context, set, definition, 0, isAbandoned, now, share.slots))
+        : (place: number): number => set?.sum(place) ?? 0;
     const from = set?.fillFrom ?? null;
-    done({
+    return {
       documents: sum(COUNTS.documents),
       failures: sum(COUNTS.failures),
       rows: sum(SUMS.rows),
       bytes: sum(SUMS.bytes),
       isFilling: from !== null,
       filledShare: from ? parseDataKey(Buffer.from(from, 'latin1')).slot / SLOTS : Number(from === null),
-    });
+    };
   }
 
   /** Waits for a later turn, and then until the set is ready or dropped. */
@@ -271,8 +289,10 @@ export class SearchIndex {
         mostBytes,
         this.isAbandoned,
         this.now,
+        this.share?.slots,
       );
       reading.set.watchers.add(reading);
+      this.share?.onBegin?.();
       result = yield* read(reading);
       yield* reading.end();
     } catch (error) {

@@ -31,7 +31,7 @@ class Witnesses implements Candidates {
       this.rows = yield* this.reading.rows(this.cursor, count);
       this.last = this.rows.at(-1);
     }
-    const open = this.rows.filter((row) => this.isOpen(row));
+    const open = this.rows.filter((row) => this.isOpen(row) && this.reading.isOwn(row.key));
     const isFirst = ({ name }: Row, i: number): boolean =>
       name !== open[i - 1]?.name || termIn(this.start, name) === undefined;
     this.rows = open.filter((row, i) => !isFirst(row, i));

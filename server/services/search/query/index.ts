@@ -38,7 +38,7 @@ export type {
 } from './query.js';
 export { nodesOf } from './query.js';
 export { QueryOptions } from './query-options.js';
-export { writeSearchReply } from './reply.js';
+export { shownHits, writeAroundHits, writeHit, writeSearchReply } from './reply.js';
 export type { Cell, ColumnReader, Corpus, Hit, Rank, RowSink, SearchRequest, Selection } from './request.js';
 export {
   coversKey,

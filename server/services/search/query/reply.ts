@@ -11,11 +11,15 @@ import type { Hit, SearchRequest } from './request.js';
 /** The memory that a field takes in a reply, besides its name and value. */
 const FIELD_BYTES = 64;
 
-/**
- * Writes the reply for the hits that LIMIT leaves. RETURN can repeat a value under many names, so its fields
- * are bounded by `mostBytes`. A refusal comes before anything is written. This empties `page`, so that each
- * document is freed as its copy is made.
- */
+/** What the reply shows of a hit. */
+interface ShownHit {
+  readonly key: string;
+  readonly score: number;
+  readonly sortKey: string | undefined;
+  readonly content: ReadonlyMap<string, string | null> | undefined;
+}
+
+/** Writes the reply for the hits that LIMIT leaves. A refusal comes before anything is written. */
 export function writeSearchReply(
   reply: ReplyWriter,
   request: SearchRequest,
@@ -23,48 +27,73 @@ export function writeSearchReply(
   page: Hit[],
   mostBytes = Infinity,
 ): void {
-  const { hasContent, withScores, withSortKeys } = request;
+  const hits = shownHits(request, page, mostBytes);
+  writeAroundHits(reply, request, total, hits, (hit) => writeHit(reply, request, hit));
+}
+
+/**
+ * RETURN can repeat a value under many names, so its fields are bounded by `mostBytes`. This empties `page`,
+ * so that each document is freed as its copy is made.
+ */
+export function shownHits(request: SearchRequest, page: Hit[], mostBytes: number): ShownHit[] {
+  const { hasContent, withSortKeys } = request;
   if (hasContent && page.length * (request.returned?.length ?? 0) > MAX_STEPS)
     throw new Refusal(`ERR the reply reads more than ${MAX_STEPS} fields: lower LIMIT or RETURN less`);
   const contentOf = hasContent ? contentReader(request, mostBytes) : undefined;
-  const rows = Array.from(drain(page), (hit) => ({
+  return Array.from(drain(page), (hit) => ({
     key: hit.key,
     score: hit.score,
     sortKey: withSortKeys ? sortKeyOf(request, hit) : undefined,
     content: contentOf?.(hit),
   }));
-  const parts = 1 + Number(withScores) + Number(withSortKeys) + Number(hasContent);
-  const isMap = reply.resp === 3;
-  const named = (name: string): ReplyWriter => {
-    if (isMap) reply.simple(name);
-    return reply;
-  };
-  if (isMap) {
+}
+
+/** Writes the reply, in which `write` puts each of the hits. This empties `hits`. */
+export function writeAroundHits<Item>(
+  reply: ReplyWriter,
+  request: SearchRequest,
+  total: number,
+  hits: Item[],
+  write: (hit: Item) => void,
+): void {
+  if (reply.resp === 3) {
     reply.map(5);
-    named('attributes').array(0);
-    named('format').simple('STRING');
-    named('results').array(rows.length);
+    named(reply, 'attributes').array(0);
+    named(reply, 'format').simple('STRING');
+    named(reply, 'results').array(hits.length);
   } else {
-    reply.array(1 + rows.length * parts);
+    reply.array(1 + hits.length * partsOfHit(request));
     reply.integer(total);
   }
-  for (const { key, score, sortKey, content } of drain(rows)) {
-    if (isMap) reply.map(parts + 1);
-    named('id').bulk(key);
-    if (withScores) named('score').double(scoreText(score));
-    if (withSortKeys) named('sortkey').bulk(sortKey);
-    if (content !== undefined) {
-      named('extra_attributes').map(content.size);
-      for (const [name, value] of content) {
-        reply.bulk(name);
-        reply.bulk(value);
-      }
+  for (const hit of drain(hits)) write(hit);
+  if (reply.resp !== 3) return;
+  named(reply, 'total_results').integer(total);
+  named(reply, 'warning').array(0);
+}
+
+export function writeHit(reply: ReplyWriter, request: SearchRequest, hit: ShownHit): void {
+  const { key, score, sortKey, content } = hit;
+  if (reply.resp === 3) reply.map(partsOfHit(request) + 1);
+  named(reply, 'id').bulk(key);
+  if (request.withScores) named(reply, 'score').double(scoreText(score));
+  if (request.withSortKeys) named(reply, 'sortkey').bulk(sortKey);
+  if (content !== undefined) {
+    named(reply, 'extra_attributes').map(content.size);
+    for (const [name, value] of content) {
+      reply.bulk(name);
+      reply.bulk(value);
     }
-    if (isMap) named('values').array(0);
   }
-  if (!isMap) return;
-  named('total_results').integer(total);
-  named('warning').array(0);
+  if (reply.resp === 3) named(reply, 'values').array(0);
+}
+
+function partsOfHit({ withScores, withSortKeys, hasContent }: SearchRequest): number {
+  return 1 + Number(withScores) + Number(withSortKeys) + Number(hasContent);
+}
+
+function named(reply: ReplyWriter, name: string): ReplyWriter {
+  if (reply.resp === 3) reply.simple(name);
+  return reply;
 }
 
 function* drain<T>(items: T[]): Iterable<T> {

@@ -33,6 +33,8 @@ export interface SearchRequest extends Selection {
   readonly excerpts: ExcerptOptions;
   readonly withScores: boolean;
   readonly withSortKeys: boolean;
+  /** Set for a share: only the hits that may be on the page need their documents. */
+  readonly mayBeShown?: (rank: Rank) => boolean;
 }
 
 /** The statistics of an index that scores depend on. */

@@ -1,4 +1,4 @@
-type Numbers = Uint8Array | Int32Array | Float64Array;
+type Numbers = Uint8Array | Uint16Array | Int32Array | Float64Array;
 
 /**
  * Returns the array if it has at least `length` elements, or else a longer copy padded with zeros. It grows

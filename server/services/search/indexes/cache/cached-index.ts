@@ -1,4 +1,6 @@
+import { SlotRanges } from '../../../../../cluster/consensus/index.js';
 import { runTask, type Task, wait } from '../../../../../cluster/long-work.js';
+import { SLOTS, slotOf } from '../../../../../cluster/ring/index.js';
 import { type DerivedSet, MANIFEST, type RowWatcher, UNSURE } from '../../../../../storage/records/index.js';
 import {
   BEFORE_ALL_EXPIRIES,
@@ -21,6 +23,9 @@ const FILLS_PER_REFRESH = 2;
 /** The validity of a document that each search has to load. */
 const NEVER_VALID: Validity = { until: -Infinity, vanishes: false };
 
+/** What the table has of a slot's keys. Writes count from `Wanted` on. */
+const Slot = { None: 0, Wanted: 1, Listed: 2 } as const;
+
 interface Owner {
   /** Called when the index may take more memory. */
   grew(index: CachedIndex): void;
@@ -34,8 +39,11 @@ interface Owner {
  */
 export class CachedIndex implements RowWatcher {
   table = new DocumentTable();
-  /** True once every key of the index is in the table. */
+  /** True once the table has every key of the slots that searches have asked for. */
   isListed = false;
+  private readonly slots = new Uint8Array(SLOTS);
+  /** The last slots that were found to be wanted. */
+  private covered = '';
   /** When searches last asked for the index, and for each projection. */
   usedAt = 0;
   readonly projectionsUsedAt = new Map<string, number>();
@@ -71,8 +79,22 @@ export class CachedIndex implements RowWatcher {
     return this.compacted !== undefined;
   }
 
+  covers({ text, marks } = SlotRanges.ALL): boolean {
+    if (text !== this.covered && marks.some((mark, slot) => mark > this.slots[slot])) return false;
+    this.covered = text;
+    return true;
+  }
+
+  /** Has the next `catchUp` add the keys of these slots. Those of others stay, in case their lead returns. */
+  cover(slots = SlotRanges.ALL): void {
+    if (this.covers(slots)) return;
+    for (const slot of slots.list) this.slots[slot] ||= Slot.Wanted;
+    this.isListed = false;
+  }
+
   replacing(key: string, _: KeyRecord | null, next: KeyRecord | null): void {
     const { keys } = this.table;
+    if (this.slots[slotOf(key)] === Slot.None) return;
     if (!this.hasType(next) && keys.find(key) < 0) return;
     const { bytes } = keys;
     this.table.makeStale(key);
@@ -106,8 +128,8 @@ export class CachedIndex implements RowWatcher {
   private *work(): Task<void> {
     this.isWorking = true;
     try {
-      if (!this.isListed) yield* this.list();
-      while (this.sweeps < this.wantedSweeps || this.table.filled < this.table.size) {
+      while (!this.isListed || this.sweeps < this.wantedSweeps || this.table.filled < this.table.size) {
+        while (!this.isListed) yield* this.list();
         if (this.sweeps < this.wantedSweeps && this.dueFills <= 0) yield* this.sweepSome();
         yield* this.fillSome();
         if (this.table.filled === this.table.size) this.dueFills = 0;
@@ -129,12 +151,15 @@ export class CachedIndex implements RowWatcher {
   }
 
   private *list(): Task<void> {
+    const due = this.slots.slice();
     yield* this.reading.begin();
     // An unsure key may lack a manifest. It gets one before it ceases to be unsure.
     for (const name of [UNSURE, MANIFEST])
       for (const cursor = new Cursor(spanOf(name)); !cursor.isDone; this.endSlice())
-        for (const { key } of yield* this.reading.rows(cursor, READING.rows)) this.table.makeStale(key);
-    this.isListed = true;
+        for (const { key } of yield* this.reading.rows(cursor, READING.rows))
+          if (due[slotOf(key)] === Slot.Wanted) this.table.makeStale(key);
+    for (const [slot, state] of due.entries()) if (state === Slot.Wanted) this.slots[slot] = Slot.Listed;
+    this.isListed = !this.slots.includes(Slot.Wanted);
   }
 
   private *sweepSome(): Task<void> {

@@ -83,7 +83,8 @@ export class Choice {
     );
     const scanCost = documents * (SCAN_COST + patterns.length * PATTERN_COST);
     const buildCost = Math.max(CHOICE.broadCost, documents * CHOICE.broadCostPerDocument);
-    const known = cache.find(reading);
+    const found = cache.find(reading);
+    const known = found?.covers(reading.slots) ? found : undefined;
     const isNew = known === undefined || specs.some(({ name }) => !known.table.projections.has(name));
     if (!isNew && scanCost + this.dueOf(known) * ROWS_PER_DOCUMENT < CHOICE.narrowCost)
       return cache.open(reading, specs);

@@ -1,4 +1,6 @@
+import type { SlotRanges } from '../../../../../cluster/consensus/index.js';
 import { inSteps, type Steps } from '../../../../../cluster/long-work.js';
+import { slotOf } from '../../../../../cluster/ring/index.js';
 import type { Document } from '../../query/index.js';
 import { Bitmap, grownSparingly } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
@@ -30,6 +32,10 @@ export class DocumentTable {
   private keyIds = new Int32Array(0);
   /** By key id: the key's latest number plus 1. */
   private numbers = new Int32Array(0);
+  /** By key id. */
+  private slots = new Uint16Array(0);
+  /** The numbers below `size` whose keys are in the slots that were last asked for. */
+  private share = { slots: '', numbers: new Bitmap(), size: 0 };
   private untils = new Float64Array(0);
   private readonly vanishing = new Bitmap();
   /** No live document has an earlier `until`. */
@@ -38,6 +44,7 @@ export class DocumentTable {
   get bytes(): number {
     const { keys, keyIds, numbers, untils, live, stale, vanishing } = this;
     let bytes = keys.bytes + keyIds.byteLength + numbers.byteLength + untils.byteLength;
+    bytes += this.slots.byteLength + this.share.numbers.bytes;
     for (const projection of this.projections.values()) bytes += projection.bytes + projection.unknown.bytes;
     return bytes + live.bytes + stale.bytes + vanishing.bytes;
   }
@@ -69,12 +76,26 @@ export class DocumentTable {
     return latest;
   }
 
+  /** Returns the numbers whose keys are in these slots. The caller must neither change nor keep them. */
+  numbersIn({ text, marks }: SlotRanges): Bitmap {
+    if (this.share.slots !== text) this.share = { slots: text, numbers: new Bitmap(this.size), size: 0 };
+    const { share, slots, keyIds, size } = this;
+    for (; share.size < size; share.size++)
+      if (marks[slots[keyIds[share.size]]] === 1) share.numbers.add(share.size);
+    return share.numbers;
+  }
+
   compareKeys(a: number, b: number): number {
     return this.keys.compare(this.keyIds[a], this.keyIds[b]);
   }
 
   makeStale(key: string): number {
+    const known = this.keys.size;
     const id = this.keys.add(key);
+    if (id >= known) {
+      this.slots = grownSparingly(this.slots, id + 1);
+      this.slots[id] = slotOf(key);
+    }
     this.numbers = grownSparingly(this.numbers, id + 1);
     if (this.numbers[id] > 0 && this.live.delete(this.numberOf(id))) this.liveCount--;
     if (!this.stale.has(id)) this.staleCount++;

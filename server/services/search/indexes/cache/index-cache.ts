@@ -67,6 +67,7 @@ export class IndexCache {
     this.indexes.delete(set);
     this.indexes.set(set, index);
     index.add(specs);
+    index.cover(reading.slots);
     index.usedAt = now;
     for (const { name } of specs) index.projectionsUsedAt.set(name, now);
     if (set.sum(COUNTS.documents) * LEAST_DOCUMENT_BYTES <= this.mostBytes) return index;

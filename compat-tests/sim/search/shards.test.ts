@@ -1,0 +1,243 @@
+// Search with shards. Three unsharded nodes judge the answers.
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { MomentTry } from '../../../cluster/keyspace/moments/moment-try.js';
+import { TransactionSender } from '../../../cluster/transactions/sender.js';
+import { SHARE, ShareOutput } from '../../../server/services/queries/share-output.js';
+import { CHOICE } from '../../../server/services/search/indexes/cache/choice.js';
+import { PAGING } from '../../../server/services/search/shares/search-shares.js';
+import { around, replace } from '../mutants/mutant.js';
+import { runSeed } from '../run-seed.js';
+import { Shards } from '../shards/scenes.js';
+import { A, Across, B, ROUNDS_MS } from '../transactions/scenes.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import { SimRandom } from '../world/sim-random.js';
+
+const CREATE =
+  'FT.CREATE i PREFIX 1 d: SCHEMA c TAG n NUMERIC SORTABLE t TEXT v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2';
+const DOCUMENTS = 400;
+const KNN = 'PARAMS 2 v mm DIALECT 2';
+const group = (reducer: string): string =>
+  `FT.AGGREGATE i * GROUPBY 1 @c REDUCE ${reducer} AS r SORTBY 2 @c ASC`;
+const QUERIES = [
+  'FT.SEARCH i * LIMIT 0 0',
+  'FT.SEARCH i @c:{c1} SORTBY n DESC WITHSORTKEYS LIMIT 3 4',
+  'FT.SEARCH i -@c:{c1} SORTBY t RETURN 1 n LIMIT 150 5',
+  'FT.SEARCH i @n:[10,20]|w3 SORTBY n NOCONTENT LIMIT 0 1000',
+  'FT.SEARCH i * SORTBY n LIMIT 395 10',
+  'FT.SEARCH i * SORTBY n LIMIT 900 10',
+  'FT.SEARCH i * INKEYS 3 d:1 d:2 d:none SORTBY n',
+  'FT.SEARCH i w1 SORTBY n HIGHLIGHT FIELDS 1 t LIMIT 0 2',
+  `FT.SEARCH i *=>[KNN 7 @v $v] RETURN 1 __v_score ${KNN}`,
+  `FT.SEARCH i (@c:{c2})=>[KNN 130 @v $v] SORTBY n RETURN 1 n LIMIT 2 3 ${KNN}`,
+  `FT.SEARCH i *=>[KNN 7 @v $v] LIMIT 0 0 ${KNN}`,
+  `FT.SEARCH i @v:[VECTOR_RANGE 20 $v] SORTBY n NOCONTENT ${KNN}`,
+  'FT.SEARCH i @none:{x} DIALECT 2',
+  'FT.TAGVALS i c',
+  'FT.TAGVALS i n',
+  'FT.AGGREGATE i * LIMIT 0 0',
+  'FT.AGGREGATE i * LOAD 1 __key LIMIT 5 3',
+  'FT.AGGREGATE i * LOAD 1 n FILTER @n>90 LIMIT 1 2 SORTBY 2 @n DESC',
+  'FT.AGGREGATE i @c:{c0} APPLY 1/(@n-@n) AS odd SORTBY 2 @n DESC LIMIT 2 3',
+  'FT.AGGREGATE i @n:[7,7] LOAD 1 c GROUPBY 1 @c LIMIT 0 9',
+  `FT.AGGREGATE i *=>[KNN 9 @v $v] LOAD 1 __key LIMIT 1 3 ${KNN}`,
+  `FT.AGGREGATE i *=>[KNN 30 @v $v] GROUPBY 1 @c REDUCE COUNT 0 SORTBY 1 @c ${KNN}`,
+  ...[
+    'COUNT 0',
+    'SUM 1 @n',
+    'AVG 1 @n',
+    'MIN 1 @n',
+    'MAX 1 @n',
+    'COUNT_DISTINCT 1 @n',
+    'QUANTILE 2 @n 0.3',
+  ].map(group),
+  group('FIRST_VALUE 4 @n BY @n DESC'),
+  `${group('STDDEV 1 @n')} APPLY floor(1000*@r) AS r`,
+  `${group('TOLIST 1 @n')} GROUPBY 1 @r SORTBY 1 @r MAX 200`,
+  `${group('RANDOM_SAMPLE 2 @n 999')} GROUPBY 1 @c REDUCE SUM 1 @r AS sum SORTBY 1 @c`,
+];
+
+function lower<Limits extends object>(limits: Limits, lowered: Partial<Limits>): void {
+  const before = { ...limits };
+  Object.assign(limits, lowered);
+  onTestFinished(() => void Object.assign(limits, before));
+}
+
+function filled<Scene extends ThreeNodes>(scene: Scene): Scene {
+  const random = new SimRandom('documents');
+  const letter = (): string => String.fromCharCode(97 + random.below(26));
+  const lines = Array.from({ length: DOCUMENTS }, (_, i) => {
+    const words = `w${random.below(5)},w${random.below(50)}`;
+    return `HSET d:${i} c c${random.below(4)} n ${random.below(100)} t ${words} v ${letter()}${letter()}`;
+  });
+  scene.ask(
+    scene.first,
+    'SELECT 0',
+    ...lines.slice(0, 100),
+    CREATE,
+    ...lines.slice(100),
+    'HSET d:bad n none',
+  );
+  return scene;
+}
+
+/** The KNN clauses have spaces, which the scene's lines cannot hold. */
+function ask(scene: ThreeNodes, line: string, node = scene.first): string {
+  const kept = line.replace(/\[(KNN|VECTOR_RANGE)[^\]]*\]/, (clause) => clause.replaceAll(' ', '\t'));
+  return scene.ask(node, 'SELECT 0', kept).slice('OK '.length);
+}
+
+const answers = (scene: ThreeNodes, node = scene.first) =>
+  QUERIES.map((line) => [line, ask(scene, line, node)]);
+
+describe('shards answer as three nodes do', () => {
+  it.each([
+    ['from rows', {}],
+    ['from the cache', { narrowCost: 0, broadCost: 0, loadCost: 0 }],
+  ])('%s, also after a death and a join', (_, choice) => {
+    const right = answers(filled(new ThreeNodes(1)));
+    const errors = right.map(([, answer]) => answer).filter((answer) => !answer.startsWith('['));
+    expect(errors).toEqual([expect.stringMatching(/^Unknown field/), 'Not a tag field']);
+    lower(CHOICE, choice);
+    lower(SHARE, { pieceBytes: 3000 });
+    const scene = filled(new Shards(1, 4));
+    const { world } = scene;
+    expect(answers(scene)).toEqual(right);
+    scene.second.crash();
+    expect(answers(scene)).toEqual(right);
+    scene.second.start();
+    world.runFor(NOTICED_MS);
+    const joined = world.addNode({ seeds: world.someMembers() });
+    joined.start();
+    world.runFor(ROUNDS_MS);
+    world.runUntil(() => world.settled, 60_000);
+    expect(answers(scene, joined)).toEqual(right);
+    expect(ask(scene, 'FT.INFO i', joined)).toMatch(/num_docs 400 .* hash_indexing_failures 1 /);
+  });
+
+  it('while three nodes with an index get shards, and go back', () => {
+    const scene = filled(new ThreeNodes(1));
+    const [query, { control }] = [QUERIES[1], scene.first.instance!.assembly];
+    const right = ask(scene, query);
+    for (const change of [
+      () => control.cutIntoShards(4, () => {}),
+      () => control.changeMode(true, () => {}),
+    ]) {
+      const { shards } = scene.first.instance!.node.topology;
+      change();
+      while (scene.first.instance!.node.topology.shards === shards || !scene.world.settled)
+        for (const node of scene.world.nodes) expect(ask(scene, query, node)).toBe(right);
+    }
+  });
+});
+
+it('a page moves bytes in proportion to the page, however deep it is', () => {
+  const scene = filled(new Shards(1, 4));
+  let hits = 0;
+  onTestFinished(
+    around(ShareOutput.prototype, 'add', (_, add, key: string, text) => {
+      hits += Number(key.startsWith('h'));
+      return add(key, text);
+    }),
+  );
+  ask(scene, 'FT.SEARCH i * SORTBY n LIMIT 0 3');
+  expect(hits).toBeLessThanOrEqual(4 * 3);
+  hits = 0;
+  ask(scene, 'FT.SEARCH i * SORTBY n LIMIT 200 3');
+  expect(hits).toBeLessThanOrEqual(3 + 2 * PAGING.margin + 1);
+});
+
+it('a cursor goes on through every node', () => {
+  const scene = filled(new Shards(1, 5));
+  const { nodes } = scene.world;
+  const first = ask(scene, 'FT.AGGREGATE i * LOAD 1 __key WITHCURSOR COUNT 70', nodes[4]);
+  const [, cursor] = / (\d+)\]$/.exec(first)!;
+  const pages = [first, ...nodes.map((node) => ask(scene, `FT.CURSOR READ i ${cursor}`, node))];
+  expect(new Set(pages.join().match(/d:\d+/g)).size).toBe(DOCUMENTS);
+  expect(ask(scene, `FT.CURSOR READ i ${cursor}`)).toContain('Cursor not found');
+});
+
+it('a shard without a majority gives an error, and no shorter list', () => {
+  const scene = filled(new Shards(1, 5));
+  const [first, second] = scene.world.replicasOf(B);
+  const asked = scene.world.nodes.find((node) => node !== first && node !== second)!;
+  for (const node of [first, second]) node.crash();
+  expect(ask(scene, QUERIES[0], asked)).toMatch(/^NOQUORUM/);
+});
+
+it('Dynamo mode is refused while there is an index', () => {
+  const scene = filled(new ThreeNodes(1));
+  expect(scene.ask(scene.first, 'KV.SHARD DYNAMO')).toContain('Dynamo mode cannot search');
+});
+
+it('a search in a script keeps a cluster from sharding by itself', () => {
+  const scene = filled(new ThreeNodes(1));
+  scene.ask(scene.first, "EVAL return(redis.call('ft.search','i','*')) 0");
+  scene.world.runFor(NOTICED_MS);
+  expect(scene.ask(scene.first, 'KV.SHARD CHECK')).toContain('FT.SEARCH in a script');
+});
+
+it('DD spares a key that has stopped being a document since it was listed', () => {
+  const scene = new Across(1);
+  const sender = scene.bystander;
+  scene.ask(sender, 'SELECT 0', 'FT.CREATE i FILTER @n>0 SCHEMA n NUMERIC', `HSET ${A} n 1`, `HSET ${B} n 1`);
+  const release = scene.hold(sender, 'store');
+  const dropped = scene.begin(sender, 'SELECT 0', 'FT.DROPINDEX i DD');
+  scene.world.runFor(2 * ROUNDS_MS);
+  expect(ask(scene, `HSET ${B} n 0`, scene.otherThan(sender))).toBe('0');
+  release();
+  expect([dropped(), ask(scene, `EXISTS ${A} ${B} ${B}`)]).toEqual(['OK OK', '2']);
+});
+
+describe('a transaction across shards', () => {
+  function searchWhileHalfRun(): string {
+    const scene = new Across(1);
+    const sender = scene.bystander;
+    scene.ask(sender, 'SELECT 0', 'FT.CREATE i SCHEMA n NUMERIC', 'FT.SEARCH i *');
+    const release = scene.hold(sender, 'run', B);
+    scene.begin(sender, 'SELECT 0', 'MULTI', `HSET ${A} n 1`, `HSET ${B} n 1`, 'EXEC');
+    const found = scene.begin(scene.otherThan(sender), 'FT.SEARCH i * LIMIT 0 0');
+    release();
+    return found();
+  }
+
+  it('is seen whole', () => expect(searchWhileHalfRun()).toBe('[2]'));
+
+  it('is seen in part by a mutant that checks no share', () => {
+    onTestFinished(
+      replace(
+        MomentTry.prototype,
+        'check',
+        () => (_: unknown, __: unknown, done: (is: boolean) => void) => done(true),
+      ),
+    );
+    expect(searchWhileHalfRun()).toBe('[1]');
+  });
+
+  it('holds no writers if it has no documents, and nor do single writes of documents', () => {
+    const scene = new Across(1);
+    const sender = scene.bystander;
+    scene.ask(sender, 'SELECT 0', 'FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC', 'FT.SEARCH i *');
+    let transactions = 0;
+    onTestFinished(
+      around(TransactionSender.prototype, 'start', (_, start, ...args) => {
+        transactions++;
+        return start(...args);
+      }),
+    );
+    const release = scene.hold(sender, 'run', B);
+    scene.begin(sender, `MSET ${A} 1 ${B} 1`);
+    const found = scene.begin(scene.otherThan(sender), 'FT.SEARCH i * LIMIT 0 0');
+    release();
+    expect(found()).toBe('[0]');
+    for (let i = 0; i < 20; i++) {
+      scene.send(sender, 'SELECT 0', `HSET d:${i} n 1`);
+      scene.ask(scene.first, 'FT.SEARCH i * LIMIT 0 0');
+    }
+    expect(transactions).toBe(1);
+  });
+});
+
+it.each([1, 2])('searches stay right while documents change, nodes die and slots move: seed %i', (seed) => {
+  const options = { seed, nodes: 3, minutes: 1, lines: 0, twice: false, search: true, growth: true } as const;
+  expect(runSeed(options).violations).toEqual([]);
+});

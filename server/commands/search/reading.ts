@@ -1,0 +1,98 @@
+// What a command that reads an index must say of itself, and what it is given to run.
+
+import { CommandError, Refusal, type ReplyBytes, type ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec, ServerContext } from '../../services/call/index.js';
+import type { ListedIndex } from '../../services/search/catalog/index.js';
+import type { SearchIndex } from '../../services/search/indexes/index.js';
+import type { IndexDefinition } from '../../services/search/query/index.js';
+import type { Join, Joining, SentPart } from '../../services/search/shares/index.js';
+import { OUTGROWN, type Size } from './read-sizes.js';
+import { statusReply } from './search-row.js';
+
+/** A longer reply is refused, whatever `max-command-memory` allows. */
+const MOST_REPLY_BYTES = 256 << 20;
+/** The request for a leader's share begins with this. */
+export const SHARE_REQUEST = 'search ';
+/** The request for a reading of a leader's clock. No command has this name. */
+export const READING_REQUEST = 'clock mark';
+
+/** One run of a command on the leader. It ends with one call of `done`, `send` or `fail`. */
+export interface IndexRead {
+  readonly argv: readonly string[];
+  readonly reply: ReplyWriter;
+  readonly index: SearchIndex;
+  readonly server: ServerContext;
+  /** A read that needs more memory throws a `Refusal`. It may then run again with a higher limit. */
+  readonly mostBytes: number;
+  /** The read asks this at each pause, and fails with any `CommandError` if it is true. */
+  readonly isAbandoned: () => boolean;
+  done(): void;
+  fail(error: Error): void;
+  /** Returns a callback for the index, which has `write` write the reply and then ends the read. */
+  after<Result>(write: (result: Result) => void): (error: Error | null, result?: Result) => void;
+  /** For a share: the argument of `Joining.gather`. */
+  readonly wish: string;
+  /** Ends a share. Making the parts may throw. */
+  send(parts: Iterable<SentPart>): void;
+  /** Like `after`, for a share. */
+  sends<Result>(
+    partsOf: (result: Result) => Iterable<SentPart>,
+  ): (error: Error | null, result?: Result) => void;
+}
+
+/** One run of a command on the client's node of a cluster with shards. */
+export interface IndexJoin extends Joining {
+  readonly argv: readonly string[];
+  readonly reply: ReplyWriter;
+  readonly index: ListedIndex;
+  readonly server: ServerContext;
+}
+
+export interface Reading {
+  /** The place of the index's name among the arguments. The default is 1. */
+  readonly indexAt?: number;
+  /** The error for a missing index, unless it is the usual one. */
+  readonly unknown?: string;
+  /** False if a second run would give another reply. */
+  readonly isRepeatable?: false;
+  /** The start of the error of a node that lacks the command's cursor. A former leader may still have it. */
+  readonly noCursor?: string;
+  /** True if the command reads no documents, and so waits neither for a fill nor for a turn. */
+  readonly isLight?: true;
+  /** True if a query and its options follow the index. */
+  readonly hasQuery?: true;
+  /** Returns the milliseconds of the command's TIMEOUT, or 0. */
+  timeoutOf?(definition: IndexDefinition, argv: readonly string[]): number;
+  answer(read: IndexRead): void;
+  /** With shards, each leader runs `share` in place of `answer`, and the client's node writes the reply. */
+  readonly shared?: {
+    share(read: IndexRead): void;
+    join(join: IndexJoin): Join;
+  };
+}
+
+export type ReadingSpec = ServerCommandSpec & Reading;
+
+export function unknownIndex({ unknown, indexAt = 1 }: Reading, argv: readonly string[]): string {
+  return unknown ?? `${argv[indexAt].slice(0, 1024)}: no such index`;
+}
+
+export function takeReply(reply: ReplyWriter, mostBytes: number): ReplyBytes {
+  const most = Math.min(mostBytes, MOST_REPLY_BYTES);
+  if (reply.length <= most) return reply.take();
+  throw new Refusal(`ERR the reply is longer than ${most} bytes: ask for less, or see max-command-memory`);
+}
+
+/** Returns the reply of a read that has thrown. */
+export function replyToError(
+  server: ServerContext,
+  argv: readonly string[],
+  size: Size,
+  error: Error,
+): string {
+  if (error instanceof Refusal && size !== 'large') return OUTGROWN;
+  if (error instanceof CommandError) return statusReply(error.message);
+  const name = argv[0].toLowerCase();
+  server.failed(name, error);
+  return statusReply(`ERR ${name} failed: ${error.message}`);
+}

@@ -1,0 +1,218 @@
+// The leader's side of a command that reads an index. With shards it answers for the slots that it leads.
+
+import type { ReadJob } from '../../../cluster/consensus/index.js';
+import { unpackStrings } from '../../../storage/values/index.js';
+import { CommandError, joined, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import { rightsFrom } from '../../services/acl/index.js';
+import type { ServerContext } from '../../services/call/index.js';
+import { Result, ShareOutput, TOO_MANY_KEYS } from '../../services/queries/index.js';
+import { type ListedIndex, ReadTurn, versionOf } from '../../services/search/catalog/index.js';
+import type { SearchIndex } from '../../services/search/indexes/index.js';
+import { type SentPart, sendShare } from '../../services/search/shares/index.js';
+import type { CommandRow } from '../../services/table/index.js';
+import { bytesOfSize, OUTGROWN, type Size } from './read-sizes.js';
+import {
+  type IndexRead,
+  READING_REQUEST,
+  type Reading,
+  type ReadingSpec,
+  replyToError,
+  SHARE_REQUEST,
+  takeReply,
+  unknownIndex,
+} from './reading.js';
+import { checkRights, statusReply } from './search-row.js';
+
+/** No timer takes a longer time, so a longer TIMEOUT means no limit. */
+const MOST_TIMEOUT_MS = 2 ** 31 - 1;
+const TIMED_OUT = statusReply('Timeout limit was reached');
+const DROPPED = statusReply(
+  'ERR the search was dropped, because its client has closed the connection and others wait',
+);
+
+const INDEX_CHANGED = 'TRYAGAIN the index was changed or dropped during the search';
+
+/** What the request for a share has ahead of the command. */
+interface Pinned {
+  /** See `versionOf`. */
+  readonly version: string;
+  readonly wish: string;
+}
+
+/** Whether `runIndexRead` is to run the job. Other jobs of some slots are queries by the index of a kind. */
+export function isIndexRead({ slots, request }: ReadJob): boolean {
+  return slots === undefined || request.startsWith(SHARE_REQUEST);
+}
+
+/** Runs a request of `askLeader` on this node, which has caught up. */
+export function runIndexRead(server: ServerContext, job: ReadJob): void {
+  const words = unpackStrings(job.slots ? job.request.slice(SHARE_REQUEST.length) : job.request) ?? [];
+  const [version, wish] = job.slots ? words.splice(0, 2) : [];
+  const [name = '', resp, size, rights, ...argv] = words;
+  if (name === READING_REQUEST) return tellReading(server, job, Number(wish));
+  const row = server.table.named(name);
+  if (row === undefined || !('answer' in row.spec))
+    return job.done(inResult(job, statusReply(`ERR the leader runs a version of RingKV without ${name}`)));
+  const read = new RunningRead(server, job, row, rights, argv, size as Size, job.slots && { version, wish });
+  read.reply.resp = resp === '3' ? 3 : 2;
+  read.resume();
+}
+
+function tellReading({ search }: ServerContext, job: ReadJob, known: number): void {
+  if (job.slots === undefined) return job.done(String(search.newReading()));
+  search.passReading(known);
+  const output = new ShareOutput(job);
+  output.add('reading', String(search.newReading()));
+  job.done(output.result);
+}
+
+/** A share ends with a reply only if it has failed. */
+function inResult(job: ReadJob, reply: ReplyBytes): ReplyBytes {
+  if (job.slots === undefined) return reply;
+  return Result.Failed + (reply === OUTGROWN ? TOO_MANY_KEYS : joined(reply).slice(1, -2));
+}
+
+class RunningRead implements IndexRead {
+  readonly reply = new ReplyWriter();
+  readonly mostBytes: number;
+  index!: SearchIndex;
+  private hasEnded = false;
+  private hasRefreshed = false;
+  private turn: ReadTurn | undefined;
+  private timeoutMs: number | undefined;
+  private cancelTimer: (() => void) | undefined;
+  /** The reply of a read that must end early. */
+  private cutShort: string | undefined;
+
+  constructor(
+    readonly server: ServerContext,
+    private readonly job: ReadJob,
+    private readonly row: CommandRow,
+    private readonly rights: string,
+    readonly argv: readonly string[],
+    private readonly size: Size,
+    private readonly pinned: Pinned | undefined,
+  ) {
+    this.mostBytes = bytesOfSize(size, server.settings.values);
+  }
+
+  get wish(): string {
+    return this.pinned!.wish;
+  }
+
+  readonly resume = (): void => this.guard(() => this.advance());
+
+  readonly isAbandoned = (): boolean =>
+    this.job.isAbandoned || this.earlyReply() !== undefined || this.turn?.mustGiveWay() === true;
+
+  readonly done = (): void => this.guard(() => this.end(takeReply(this.reply, this.mostBytes)));
+
+  readonly fail = (error: Error): void => {
+    if (error instanceof CommandError && this.cutShort !== undefined) return this.end(this.cutShort);
+    if (error instanceof CommandError && this.turn?.state === 'givingWay') return this.turn.gaveWay();
+    this.end(replyToError(this.server, this.argv, this.size, error));
+  };
+
+  readonly after: IndexRead['after'] = (write) => (error, result) =>
+    this.guard(() => {
+      if (error !== null) throw error;
+      write(result!);
+      this.done();
+    });
+
+  /** It gives way to no other read from here on, because it cannot take back its pieces. */
+  readonly send = (parts: Iterable<SentPart>): void =>
+    sendShare(this.job, parts, this.server.queries.world.work, (error, result) =>
+      error === null ? this.finish(result!) : this.fail(error),
+    );
+
+  readonly sends: IndexRead['sends'] = (partsOf) => (error, result) =>
+    this.guard(() => {
+      if (error !== null) throw error;
+      this.send(partsOf(result!));
+    });
+
+  /** Clients that time out and ask again would otherwise fill all places with searches that nobody reads. */
+  private earlyReply(): string | undefined {
+    if (this.job.mayBeUnwanted && this.turn?.holdsUpOthers) this.cutShort ??= DROPPED;
+    return this.cutShort;
+  }
+
+  /** Begins the read, or its next wait. After each wait, the name may stand for another index. */
+  private advance(): void {
+    const early = this.job.isAbandoned ? TIMED_OUT : this.earlyReply();
+    if (early !== undefined) return this.end(early);
+    const { search } = this.server;
+    const spec = this.row.spec as ReadingSpec;
+    const listed = this.findIndex(spec);
+    if (listed === undefined) return;
+    checkRights({ rights: rightsFrom(this.rights), row: this.row }, listed);
+    const { slots, now, opened } = this.job;
+    this.index = search.open(
+      listed,
+      this.isAbandoned,
+      now,
+      slots && { slots, onBegin: () => opened?.(() => {}) },
+    );
+    const answer = (): void => (slots ? spec.shared!.share(this) : spec.answer(this));
+    if (spec.isLight) return answer();
+    if (this.timeoutMs === undefined) this.startTimeout(spec);
+    if (this.index.mustWait) {
+      this.leave();
+      return this.index.afterWait(this.resume);
+    }
+    // Writers wait for a share that is to be opened, so it must not wait for a place.
+    if (this.turn !== undefined || opened !== undefined) return answer();
+    this.turn = new ReadTurn(search.places, this.resume);
+    this.turn.join(listed.id, this.size !== 'small');
+  }
+
+  /** Returns undefined if the read goes on later, because the client's node may know a newer catalog. */
+  private findIndex(spec: Reading): ListedIndex | undefined {
+    const { server, pinned, argv } = this;
+    const listed = server.search.catalog.find(argv[spec.indexAt ?? 1]);
+    if (listed !== undefined && (pinned === undefined || pinned.version === versionOf(listed))) return listed;
+    if (pinned === undefined) throw new CommandError(unknownIndex(spec, argv));
+    if (this.hasRefreshed) throw new CommandError(INDEX_CHANGED);
+    this.hasRefreshed = true;
+    server.search.refresh((failure) => (failure === null ? this.resume() : this.end(statusReply(failure))));
+    return undefined;
+  }
+
+  /** A waiting read keeps no parsed query, so a command with a TIMEOUT is parsed twice. */
+  private startTimeout({ timeoutOf }: Reading): void {
+    const mayHaveOne = timeoutOf !== undefined && this.argv.some((word) => /^timeout$/i.test(word));
+    this.timeoutMs = mayHaveOne ? timeoutOf(this.index.definition, this.argv) : 0;
+    if (this.timeoutMs === 0 || this.timeoutMs > MOST_TIMEOUT_MS) return;
+    this.cancelTimer = this.server.search.setTimer(this.timeoutMs, () => {
+      this.cutShort = TIMED_OUT;
+      if (this.turn?.state !== 'waiting') return;
+      this.leave();
+      this.end(TIMED_OUT);
+    });
+  }
+
+  private readonly leave = (): void => {
+    this.turn?.leave();
+    this.turn = undefined;
+  };
+
+  private guard(run: () => void): void {
+    try {
+      run();
+    } catch (thrown) {
+      if (this.hasEnded) throw thrown;
+      this.fail(thrown as Error);
+    }
+  }
+
+  private end(reply: ReplyBytes): void {
+    this.finish(inResult(this.job, reply));
+  }
+
+  private finish(result: ReplyBytes): void {
+    this.hasEnded = true;
+    this.cancelTimer?.();
+    this.job.done(result, this.leave);
+  }
+}
