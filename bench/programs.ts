@@ -7,6 +7,7 @@ export const BENCHMARKS: Programs = {
   bulk: ['bench/bulk/run.ts', 'a refill, joins and the end of expired keys, on this build and on others'],
   cache: ['bench/cache/run.ts', 'eviction: hit rates beside Redis, speed, and the size of the folder'],
   cas: ['bench/cas/run.ts', 'compare-and-swap beside etcd'],
+  searches: ['bench/across/searches.ts', 'what searches cost the busiest of six nodes, beside three'],
   'dead-sender': [
     'bench/across/dead-sender.ts',
     'how soon keys are free after a transaction has lost its node',

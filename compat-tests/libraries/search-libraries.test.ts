@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { leaderFirst, MOVE_MS, until } from '../harness/cluster-sight.js';
+import { leaderFirst, stableRing } from '../harness/cluster-sight.js';
 import { TestProcess } from '../harness/process.js';
 import { parseReply } from '../harness/replies.js';
 import { MAIN, RingCluster, type RingNode, temporaryFolder } from '../harness/servers.js';
@@ -63,12 +63,11 @@ async function throughFailoverAndRestore(
   writeFileSync(flag, '');
   const programs = files.map((file, i) => start(file, followers[i % 2], 0));
   await doMoreRounds(programs, 1);
-  await Promise.all(Array.from({ length: size - 3 }, () => cluster.join()));
-  await until(
-    'the ring is stable',
-    async () => /phase\s+\S+\s+stable/.test(await leader.command('KV.RING')),
-    MOVE_MS,
-  );
+  const nodes = [...cluster.nodes];
+  while (nodes.length < size) {
+    nodes.push(await cluster.join());
+    await stableRing(nodes);
+  }
   await leader.process.stop('SIGKILL');
   await doMoreRounds(programs, 2);
   rmSync(flag);

@@ -48,7 +48,11 @@ describe.each([
   const hasShards = sharding === 'consensus';
   let cluster: RingCluster;
   beforeAll(async () => {
-    cluster = await RingCluster.start(count, { 'max-command-memory': '16mb', sharding });
+    cluster = await RingCluster.start(count, {
+      'max-command-memory': '16mb',
+      sharding,
+      ...(hasShards && { 'cluster-client-port': '0' }),
+    });
   });
   afterAll(() => cluster?.stop());
   const reset = (): Promise<void> =>
@@ -280,6 +284,7 @@ describe.each([
   it('a long reply arrives, and one beyond max-command-memory is refused', async () => {
     await fill(cluster.nodes[0], 180, ` text ${'x'.repeat(100_000)}`);
     for (const node of cluster.nodes) {
+      expect((await ask(node, 'FT.SEARCH idx * LIMIT 100 30'))[0].length).toBeGreaterThan(3_000_000);
       const [long, tooLong] = await ask(node, 'FT.SEARCH idx * LIMIT 0 15', 'FT.SEARCH idx * LIMIT 0 180');
       expect(long.length).toBeGreaterThan(1_500_000);
       expect(tooLong.slice(0, 300)).toMatch(/^-ERR .*max-command-memory/);
@@ -314,6 +319,12 @@ describe.each([
     await fill(node, 200, ` text ${'x'.repeat(100_000)}`);
     await talk(node, 'FT.DROP idx -> OK\nDBSIZE -> 0');
   });
+
+  if (hasShards)
+    it('a flush of a master on the port for cluster clients drops the indexes', async () => {
+      expect(await (await cluster.nodes[1].asMaster()).command('FLUSHALL')).toBe('+OK\r\n');
+      await talk(cluster.nodes[0], 'FT._LIST -> []');
+    });
 
   if (count === 1)
     it('an index follows SWAPDB', () =>

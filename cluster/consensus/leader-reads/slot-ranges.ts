@@ -45,6 +45,10 @@ export class SlotRanges {
     return this.listed;
   }
 
+  get length(): number {
+    return this.bounds.reduce((sum, bound, i) => sum + (i % 2 === 0 ? -bound : bound), 0);
+  }
+
   get text(): string {
     return this.bounds.join();
   }

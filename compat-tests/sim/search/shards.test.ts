@@ -1,11 +1,12 @@
 // Search with shards. Three unsharded nodes judge the answers.
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MomentTry } from '../../../cluster/keyspace/moments/moment-try.js';
 import { TransactionSender } from '../../../cluster/transactions/sender.js';
 import { SHARE, ShareOutput } from '../../../server/services/queries/share-output.js';
 import { CHOICE } from '../../../server/services/search/indexes/cache/choice.js';
+import { SearchIndex } from '../../../server/services/search/indexes/search-indexes.js';
 import { PAGING } from '../../../server/services/search/shares/search-shares.js';
-import { around, replace } from '../mutants/mutant.js';
+import { around, replace, replaceGetter } from '../mutants/mutant.js';
 import { runSeed } from '../run-seed.js';
 import { Shards } from '../shards/scenes.js';
 import { A, Across, B, ROUNDS_MS } from '../transactions/scenes.js';
@@ -176,16 +177,48 @@ it('a search in a script keeps a cluster from sharding by itself', () => {
   expect(scene.ask(scene.first, 'KV.SHARD CHECK')).toContain('FT.SEARCH in a script');
 });
 
-it('DD spares a key that has stopped being a document since it was listed', () => {
+it.each([
+  ['has stopped being a document', [`HSET ${B} n 0`], /^OK OK$/, '2'],
+  [
+    'belongs to a new index of that name',
+    ['FT.DROPINDEX i', 'FT.CREATE i SCHEMA t TEXT'],
+    /Unknown Index/,
+    '3',
+  ],
+])('DD spares a listed key that %s', (_, meanwhile, reply, left) => {
   const scene = new Across(1);
   const sender = scene.bystander;
   scene.ask(sender, 'SELECT 0', 'FT.CREATE i FILTER @n>0 SCHEMA n NUMERIC', `HSET ${A} n 1`, `HSET ${B} n 1`);
   const release = scene.hold(sender, 'store');
-  const dropped = scene.begin(sender, 'SELECT 0', 'FT.DROPINDEX i DD');
-  scene.world.runFor(2 * ROUNDS_MS);
-  expect(ask(scene, `HSET ${B} n 0`, scene.otherThan(sender))).toBe('0');
+  const start = vi.spyOn(sender.instance!.assembly.transactions.sender, 'start');
+  const dropped = scene.send(sender, 'SELECT 0', 'FT.DROPINDEX i DD');
+  expect(scene.world.runUntil(() => start.mock.calls.length > 0)).toBe(true);
+  for (const line of meanwhile) ask(scene, line, scene.otherThan(sender));
   release();
-  expect([dropped(), ask(scene, `EXISTS ${A} ${B} ${B}`)]).toEqual(['OK OK', '2']);
+  expect([dropped(), ask(scene, `EXISTS ${A} ${B} ${B}`)]).toEqual([expect.stringMatching(reply), left]);
+});
+
+it('searches that wait hold up no other index, no FT.INFO and no TIMEOUT', () => {
+  const scene = filled(new Shards(1, 4));
+  ask(scene, 'FT.CREATE slow SCHEMA c TAG');
+  onTestFinished(
+    replaceGetter(SearchIndex.prototype, 'mustWait', function (this: SearchIndex) {
+      return this.definition.name === 'slow';
+    }),
+  );
+  for (let i = 0; i < 20; i++) scene.send(scene.first, 'FT.SEARCH slow *');
+  scene.world.runFor(ROUNDS_MS);
+  expect(ask(scene, QUERIES[0])).toBe('[400]');
+  expect(ask(scene, 'FT.INFO slow')).toContain('num_docs 401');
+  expect(ask(scene, 'FT.SEARCH slow * TIMEOUT 100')).toBe('Timeout limit was reached');
+});
+
+it('the rows and the cache give the same scores', () => {
+  const scene = filled(new Shards(1, 4));
+  const query = 'FT.SEARCH i w1|w7 WITHSCORES NOCONTENT LIMIT 0 30';
+  const ofRows = ask(scene, query);
+  lower(CHOICE, { narrowCost: 0, broadCost: 0, loadCost: 0 });
+  expect(ask(scene, query)).toBe(ofRows);
 });
 
 describe('a transaction across shards', () => {

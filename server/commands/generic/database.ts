@@ -109,13 +109,12 @@ function flush(call: ServerCall, db: number | undefined) {
   if (!hasFlushSyntax(call.argv)) return call.reply.error(Errors.syntax);
   const answer = okLater(call);
   const { hasFlushed } = call.whole;
-  if (!hasFlushed && call.client.isOnClusterPort && slotsToFlush(call).includes(0))
-    return flushOwnSlots(call, db, answer);
   const topology = call.server.topology();
   // Dynamo mode has no indexes. During a switch, another node may have created one already.
   const mayHaveIndexes = topology === null || hasSearch(topology) || topology.ring.regrouping;
   const flushed =
     (db ?? 0) === 0 && mayHaveIndexes ? call.server.search.afterFlush(call.client, answer) : answer;
   if (hasFlushed) flushed(null);
+  else if (call.client.isOnClusterPort && slotsToFlush(call).includes(0)) flushOwnSlots(call, db, flushed);
   else call.server.keyspace.flush(db, flushed);
 }

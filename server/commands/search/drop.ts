@@ -108,7 +108,7 @@ function deletePageOfShards(
   askLeader(call, [call.argv[0], definition.name, id], (page) => {
     const { keys, reply } = parsePage(joined(page));
     if (keys.length === 0) return done(reply);
-    const commands = keys.map((key) => [deleteDocument.name, key, definition.name]);
+    const commands = keys.map((key) => [deleteDocument.name, key, id]);
     call.server.executeAll(call.client, commands, (last) => done(isError(last) ? last : reply));
   });
 }
@@ -203,16 +203,16 @@ export const deleteDocument: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Used by FT.DROPINDEX DD with shards to delete a key if it is a document of the index',
   complexity: 'O(N) for a document of N bytes',
-  syntax: 'KV.DELDOC key index',
+  syntax: 'KV.DELDOC key index-id',
   run(call) {
     const {
-      argv: [, key, name],
+      argv: [, key, id],
       server,
       db,
       now,
       reply,
     } = call;
-    const definition = server.search.catalog.named(name)?.definition;
+    const definition = server.search.catalog.indexes.find((index) => index.id === id)?.definition;
     if (definition === undefined) return reply.error(UNKNOWN);
     const isCovered = db === 0 && coversKey(definition, key);
     const document = isCovered && storedDocument(definition, key, call.recordOf(key), now, server.writers);

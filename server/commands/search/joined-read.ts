@@ -7,12 +7,15 @@ import { type ListedIndex, versionOf } from '../../services/search/catalog/index
 import { type Join, Joining } from '../../services/search/shares/index.js';
 import { bytesOfSize, type Size, type Told } from './read-sizes.js';
 import {
+  DROPPED,
   type IndexJoin,
   READING_REQUEST,
   type ReadingSpec,
   replyToError,
   SHARE_REQUEST,
+  TIMED_OUT,
   takeReply,
+  timeoutIn,
   unknownIndex,
 } from './reading.js';
 import { checkRights, statusReply } from './search-row.js';
@@ -29,25 +32,78 @@ export interface AskedRead {
 export function joinShares(call: ServerCall, asked: AskedRead, told: Told): void {
   const { server } = call;
   const spec = call.row.spec as ReadingSpec;
-  server.search.places.joins.join(null, (leave) =>
-    server.search.refresh((failure) => {
-      const index = server.search.catalog.find(asked.argv[1]);
-      const end: Told = (reply) => {
-        leave();
-        told(reply);
-      };
-      if (failure !== null || index === undefined)
-        return end(statusReply(failure ?? unknownIndex(spec, asked.argv)));
-      const join = joinOf(call, asked, index);
-      let reply: ReplyBytes;
-      function* answer(): Join {
-        checkRights(call, join.index);
-        yield* spec.shared!.join(join);
-        reply = takeReply(join.reply, join.mostBytes);
-      }
-      join.run(answer(), (error) => end(error ? replyToError(server, asked.argv, asked.size, error) : reply));
-    }),
-  );
+  server.search.refresh((failure) => {
+    const index = server.search.catalog.find(asked.argv[1]);
+    if (failure !== null || index === undefined) told(statusReply(failure ?? unknownIndex(spec, asked.argv)));
+    else new JoinedRead(call, asked, index, told).start();
+  });
+}
+
+class JoinedRead {
+  private isOver = false;
+  private cancelTimer: (() => void) | undefined;
+
+  constructor(
+    private readonly call: ServerCall,
+    private readonly asked: AskedRead,
+    private readonly index: ListedIndex,
+    private readonly told: Told,
+  ) {}
+
+  start(): void {
+    const { call, asked, index } = this;
+    const { search } = call.server;
+    const spec = call.row.spec as ReadingSpec;
+    try {
+      checkRights(call, index);
+      const timeoutMs = timeoutIn(spec, index.definition, asked.argv);
+      if (timeoutMs > 0) this.cancelTimer = search.setTimer(timeoutMs, () => this.end(TIMED_OUT));
+    } catch (error) {
+      return this.fail(error as Error);
+    }
+    if (spec.isLight) this.run(() => {});
+    else
+      search.places.joins.join(index.id, (leave) => (this.isWanted() ? this.run(leave) : this.skip(leave)));
+  }
+
+  /** Clients that time out and ask again would otherwise fill all places with searches that nobody reads. */
+  private readonly isWanted = (): boolean => {
+    const { client, server, now } = this.call;
+    const hasLongLeft = client.hasLeft && server.nowMs() - now > server.settings.values.requestTimeout;
+    if (hasLongLeft && server.search.places.joins.hasWaiting(this.index.id)) this.end(DROPPED);
+    return !this.isOver && this.asked.isWanted();
+  };
+
+  private skip(leave: () => void): void {
+    leave();
+    this.end(DROPPED);
+  }
+
+  private run(leave: () => void): void {
+    const { call, asked, index, isWanted } = this;
+    const join = joinOf(call, { ...asked, isWanted }, index);
+    let reply: ReplyBytes;
+    function* answer(): Join {
+      yield* (call.row.spec as ReadingSpec).shared!.join(join);
+      reply = takeReply(join.reply, join.mostBytes);
+    }
+    join.run(answer(), (error) => {
+      leave();
+      if (error === null) this.end(reply);
+      else this.fail(error);
+    });
+  }
+
+  private fail(error: Error): void {
+    this.end(replyToError(this.call.server, this.asked.argv, this.asked.size, error));
+  }
+
+  private end(reply: ReplyBytes): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.cancelTimer?.();
+    this.told(reply);
+  }
 }
 
 function joinOf({ server, row, reply }: ServerCall, asked: AskedRead, index: ListedIndex): IndexJoin {
@@ -59,7 +115,13 @@ function joinOf({ server, row, reply }: ServerCall, asked: AskedRead, index: Lis
     { requestOf, subject, isWanted },
     bytesOfSize(size, server.settings.values),
   );
-  return Object.assign(joining, { argv, index, server, reply: new ReplyWriter(reply.resp) });
+  return Object.assign(joining, {
+    argv,
+    index,
+    server,
+    isLarge: size !== 'small',
+    reply: new ReplyWriter(reply.resp),
+  });
 }
 
 /** Gets the highest reading of the leaders' clocks, after each of them has passed the `known` one. */

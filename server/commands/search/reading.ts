@@ -11,6 +11,13 @@ import { statusReply } from './search-row.js';
 
 /** A longer reply is refused, whatever `max-command-memory` allows. */
 const MOST_REPLY_BYTES = 256 << 20;
+/** No timer takes a longer time, so a longer TIMEOUT means no limit. */
+const MOST_TIMEOUT_MS = 2 ** 31 - 1;
+export const TIMED_OUT: string = statusReply('Timeout limit was reached');
+export const DROPPED: string = statusReply(
+  'ERR the search was dropped, because its client has closed the connection and others wait',
+);
+
 /** The request for a leader's share begins with this. */
 export const SHARE_REQUEST = 'search ';
 /** The request for a reading of a leader's clock. No command has this name. */
@@ -45,6 +52,8 @@ export interface IndexJoin extends Joining {
   readonly argv: readonly string[];
   readonly reply: ReplyWriter;
   readonly index: ListedIndex;
+  /** True if the command has outgrown its first memory. */
+  readonly isLarge: boolean;
   readonly server: ServerContext;
 }
 
@@ -75,6 +84,17 @@ export type ReadingSpec = ServerCommandSpec & Reading;
 
 export function unknownIndex({ unknown, indexAt = 1 }: Reading, argv: readonly string[]): string {
   return unknown ?? `${argv[indexAt].slice(0, 1024)}: no such index`;
+}
+
+/** Returns the command's TIMEOUT in ms, or 0. A waiting read keeps no parsed query, so it is parsed twice. */
+export function timeoutIn(
+  { timeoutOf }: Reading,
+  definition: IndexDefinition,
+  argv: readonly string[],
+): number {
+  const mayHaveOne = timeoutOf !== undefined && argv.some((word) => /^timeout$/i.test(word));
+  const ms = mayHaveOne ? timeoutOf(definition, argv) : 0;
+  return ms > MOST_TIMEOUT_MS ? 0 : ms;
 }
 
 export function takeReply(reply: ReplyWriter, mostBytes: number): ReplyBytes {

@@ -1,6 +1,6 @@
 // The leader's side of a command that reads an index. With shards it answers for the slots that it leads.
 
-import type { ReadJob } from '../../../cluster/consensus/index.js';
+import { type ReadJob, SlotRanges } from '../../../cluster/consensus/index.js';
 import { unpackStrings } from '../../../storage/values/index.js';
 import { CommandError, joined, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import { rightsFrom } from '../../services/acl/index.js';
@@ -12,23 +12,19 @@ import { type SentPart, sendShare } from '../../services/search/shares/index.js'
 import type { CommandRow } from '../../services/table/index.js';
 import { bytesOfSize, OUTGROWN, type Size } from './read-sizes.js';
 import {
+  DROPPED,
   type IndexRead,
   READING_REQUEST,
   type Reading,
   type ReadingSpec,
   replyToError,
   SHARE_REQUEST,
+  TIMED_OUT,
   takeReply,
+  timeoutIn,
   unknownIndex,
 } from './reading.js';
 import { checkRights, statusReply } from './search-row.js';
-
-/** No timer takes a longer time, so a longer TIMEOUT means no limit. */
-const MOST_TIMEOUT_MS = 2 ** 31 - 1;
-const TIMED_OUT = statusReply('Timeout limit was reached');
-const DROPPED = statusReply(
-  'ERR the search was dropped, because its client has closed the connection and others wait',
-);
 
 const INDEX_CHANGED = 'TRYAGAIN the index was changed or dropped during the search';
 
@@ -64,6 +60,12 @@ function tellReading({ search }: ServerContext, job: ReadJob, known: number): vo
   const output = new ShareOutput(job);
   output.add('reading', String(search.newReading()));
   job.done(output.result);
+}
+
+function shareOfHeld(server: ServerContext, { length }: SlotRanges): number {
+  const topology = server.topology()!;
+  const held = SlotRanges.ALL.shards(topology).filter((shard) => topology.isReplica[shard] === 1);
+  return Math.min(1, length / (held.length * topology.shardWidth));
 }
 
 /** A share ends with a reply only if it has failed. */
@@ -152,7 +154,7 @@ class RunningRead implements IndexRead {
       listed,
       this.isAbandoned,
       now,
-      slots && { slots, onBegin: () => opened?.(() => {}) },
+      slots && { slots, ofHeld: shareOfHeld(this.server, slots), onBegin: () => opened?.(() => {}) },
     );
     const answer = (): void => (slots ? spec.shared!.share(this) : spec.answer(this));
     if (spec.isLight) return answer();
@@ -179,11 +181,9 @@ class RunningRead implements IndexRead {
     return undefined;
   }
 
-  /** A waiting read keeps no parsed query, so a command with a TIMEOUT is parsed twice. */
-  private startTimeout({ timeoutOf }: Reading): void {
-    const mayHaveOne = timeoutOf !== undefined && this.argv.some((word) => /^timeout$/i.test(word));
-    this.timeoutMs = mayHaveOne ? timeoutOf(this.index.definition, this.argv) : 0;
-    if (this.timeoutMs === 0 || this.timeoutMs > MOST_TIMEOUT_MS) return;
+  private startTimeout(spec: Reading): void {
+    this.timeoutMs = timeoutIn(spec, this.index.definition, this.argv);
+    if (this.timeoutMs === 0) return;
     this.cancelTimer = this.server.search.setTimer(this.timeoutMs, () => {
       this.cutShort = TIMED_OUT;
       if (this.turn?.state !== 'waiting') return;

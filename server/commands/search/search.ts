@@ -44,7 +44,7 @@ const search = indexRead({
       );
       index.search(request, mostBytes, sends(partsOf));
     },
-    join: (join) => joinSearch(join, parseSearch(join.index.definition, join.argv), join.reply),
+    join: (join) => joinSearch(join, parseSearch(join.index.definition, join.argv), join.reply, join.isLarge),
   },
 });
 

@@ -50,7 +50,8 @@ export class Aggregation {
   add(hit: Hit): boolean {
     this.budget.nextRow();
     this.feed(this.plan.loader.rowOf(hit), 0);
-    return this.wantsMore;
+    const { arrival, dependsOnOrder } = this.plan;
+    return dependsOnOrder && arrival !== undefined ? !arrival.hasAll : this.wantsMore;
   }
 
   private get wantsMore(): boolean {

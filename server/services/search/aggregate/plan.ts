@@ -52,6 +52,13 @@ export class Plan {
     for (const step of request.steps) this.add(step);
   }
 
+  /** The rows of all documents are in the order of their keys, so a share can stop at the page's end. */
+  private addPageByKey(end: number): void {
+    const { countsAll, selection } = this.request;
+    this.dependsOnOrder = selection.query.root.kind === 'all' && !countsAll;
+    this.addArrival(end, compareOrigins);
+  }
+
   private addArrival(count: number, order: (a: Row, b: Row) => number): void {
     this.arrival = new Sort(order, count, this.budget);
     this.stages.push(this.arrival);
@@ -142,7 +149,7 @@ export class Plan {
       this.isSorted = true;
     } else if (byOrigin && count > 0 && !this.hasShares) this.dependsOnOrder = true;
     else if (byOrigin && count > 0 && !this.stages.some(({ save }) => save))
-      this.addArrival(offset + count, compareOrigins);
+      this.addPageByKey(offset + count);
     this.stages.push(new Limit(offset, offset + count));
   }
 

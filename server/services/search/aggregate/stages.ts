@@ -76,6 +76,11 @@ export class Sort implements Stage {
     this.best = new Best(count, (a, b) => order(a.row, b.row) || a.arrival - b.arrival);
   }
 
+  /** True once it keeps `count` rows. */
+  get hasAll(): boolean {
+    return this.best.worst !== undefined;
+  }
+
   push(row: Row): boolean {
     const dropped = this.best.add({ row, arrival: this.seen++ });
     if (dropped !== undefined) this.cut++;

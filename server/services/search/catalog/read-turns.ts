@@ -17,8 +17,8 @@ export class ReadPlaces {
   readonly small = new Lines<null>(READS_AT_ONCE - TRIALS_AT_ONCE);
   readonly large = new Lines<null>(1);
   readonly trials = new Trials();
-  /** With shards: the reads of this node's clients that join the leaders' shares. */
-  readonly joins = new Lines<null>(READS_AT_ONCE);
+  /** With shards: by index, the reads of this node's clients that join the leaders' shares. */
+  readonly joins = new Lines<string>(READS_AT_ONCE);
 }
 
 /** The newest read is tried first, so that a queue of slow reads does not delay it. */

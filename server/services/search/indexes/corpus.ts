@@ -14,7 +14,10 @@ const DRIFT = 0.05;
 
 /** The counts of an index's common terms, which would cost more than the rest of a selective search. */
 class CommonTerms implements RowWatcher {
-  readonly counts = new Map<string, { readonly documents: number; changes: number }>();
+  readonly counts = new Map<
+    string,
+    { readonly documents: number; readonly slots: string | undefined; changes: number }
+  >();
 
   static of({ watchers }: DerivedSet): CommonTerms | undefined {
     return [...watchers].find((watcher) => watcher instanceof CommonTerms);
@@ -41,8 +44,9 @@ export class IndexCorpus implements Corpus {
     private readonly reading: Reading,
     private readonly countCached?: Corpus['documentsWith'],
   ) {
-    this.documents = Math.max(1, reading.set.sum(COUNTS.documents));
-    this.averageLength = reading.set.sum(COUNTS.words) / this.documents || 1;
+    const held = Math.max(1, reading.set.sum(COUNTS.documents));
+    this.documents = Math.ceil(held * reading.ofHeld);
+    this.averageLength = reading.set.sum(COUNTS.words) / held || 1;
   }
 
   documentsWith(term: string, field?: TagField): number {
@@ -59,8 +63,9 @@ export class IndexCorpus implements Corpus {
   }
 
   private *countTerm(name: string): Task<void> {
+    const kept = CommonTerms.of(this.reading.set)?.counts.get(name);
     const count =
-      CommonTerms.of(this.reading.set)?.counts.get(name)?.documents ?? (yield* this.countRows(name));
+      kept && kept.slots === this.reading.slots?.text ? kept.documents : yield* this.countRows(name);
     this.counted.set(name, Math.max(1, Math.min(this.documents, count)));
     this.reading.bytes += name.length + KEY_OVERHEAD;
   }
@@ -69,11 +74,11 @@ export class IndexCorpus implements Corpus {
     const { reading } = this;
     let documents = 0;
     for (const cursor = new Cursor(spanOf(name)); !cursor.isDone; )
-      documents += (yield* reading.rows(cursor, READING.rows)).length;
+      documents += (yield* reading.rows(cursor, READING.rows)).filter(({ key }) => reading.isOwn(key)).length;
     if (documents > COMMON_DOCUMENTS) {
       const common = CommonTerms.of(reading.set) ?? new CommonTerms();
       reading.set.watchers.add(common);
-      common.counts.set(name, { documents, changes: 0 });
+      common.counts.set(name, { documents, slots: reading.slots?.text, changes: 0 });
       if (common.counts.size > MOST_COMMON_TERMS) common.counts.delete(common.counts.keys().next().value!);
     }
     return documents;

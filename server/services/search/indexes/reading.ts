@@ -88,6 +88,10 @@ export class Reading implements RowWatcher {
   /** Says which terms of oversized fields are kept. */
   query: QueryNode | undefined;
   readonly old: OldRecords;
+  /** With shards a node also holds slots that it does not lead, whose documents are no hits. */
+  readonly slots: SlotRanges | undefined;
+  /** About this part of the node's documents is in `slots`. */
+  readonly ofHeld: number;
   /** The number of documents at the start, if the index's counts give it exactly. */
   total: number | undefined;
   rowsRead = 0;
@@ -108,9 +112,10 @@ export class Reading implements RowWatcher {
     readonly mostBytes: number,
     private readonly isAbandoned: () => boolean,
     readonly now = context.clock.now(),
-    /** With shards a node also holds slots that it does not lead, whose documents are no hits. */
-    readonly slots?: SlotRanges,
+    share?: { readonly slots: SlotRanges; readonly ofHeld: number },
   ) {
+    this.slots = share?.slots;
+    this.ofHeld = share?.ofHeld ?? 1;
     this.old = new OldRecords(context.store, set, mostBytes * READING.oldShare);
   }
 

@@ -69,6 +69,8 @@ interface SearchContext extends ReadContext {
 /** The part of an index that a leader answers for. */
 export interface IndexShare {
   readonly slots: SlotRanges;
+  /** Their part of the slots that the node holds, from 0 to 1. */
+  readonly ofHeld: number;
   /** Called when a read has fixed its moment. */
   readonly onBegin?: (() => void) | undefined;
 }
@@ -237,7 +239,10 @@ export class SearchIndex {
     const { set, share, definition, isAbandoned, now } = this;
     const sum =
       set && share
-        ? yield* sumsOfShare(new Reading(this.all.context, set, definition, 0, isAbandoned, now, share.slots))
+        ? yield* sumsOfShare(
+            set.changedSeq <= store.committedSeq,
+            new Reading(this.all.context, set, definition, 0, isAbandoned, now, share),
+          )
         : (place: number): number => set?.sum(place) ?? 0;
     const from = set?.fillFrom ?? null;
     return {
@@ -289,7 +294,7 @@ export class SearchIndex {
         mostBytes,
         this.isAbandoned,
         this.now,
-        this.share?.slots,
+        this.share,
       );
       reading.set.watchers.add(reading);
       this.share?.onBegin?.();

@@ -13,7 +13,7 @@ const counted = new WeakMap<DerivedSet, { readonly state: string; readonly sum: 
  * Returns the index's sums for the reading's slots. The set has only those of all its keys, so this goes
  * through their manifests. The sums of rows and bytes are estimates.
  */
-export function* sumsOfShare(reading: Reading): Task<Sum> {
+export function* sumsOfShare(isCommitted: boolean, reading: Reading): Task<Sum> {
   const { set } = reading;
   const state = [reading.slots!.text, set.puts, set.counts].join();
   const known = counted.get(set);
@@ -30,6 +30,6 @@ export function* sumsOfShare(reading: Reading): Task<Sum> {
   const sums = set.counts.map((all) => Math.round((all * documents) / (set.sum(COUNTS.documents) || 1)));
   [sums[COUNTS.documents], sums[COUNTS.failures]] = [documents, failures];
   const sum: Sum = (place) => sums[place] ?? 0;
-  counted.set(set, { state, sum });
+  if (isCommitted) counted.set(set, { state, sum });
   return sum;
 }

@@ -78,11 +78,19 @@ export function shareOfSearch(
   return { request: { ...whole, offset: 0, limit: wantedBy(whole), mayBeShown }, partsOf };
 }
 
-/** Writes the reply. All of it is from one round, so earlier rounds only tell which documents to ask for. */
-export function* joinSearch(joining: Joining, request: SearchRequest, reply: ReplyWriter): Join {
+/**
+ * Writes the reply. All of it is from one round, so earlier rounds only tell which documents to ask for. If
+ * they `areLarge`, it first asks for none beside the page.
+ */
+export function* joinSearch(
+  joining: Joining,
+  request: SearchRequest,
+  reply: ReplyWriter,
+  areLarge: boolean,
+): Join {
   const { offset, limit } = request;
-  let window: Window = wantedBy(request) - limit > PAGING.spareHits ? null : [null, null];
-  for (let margin = PAGING.margin; ; margin *= WIDENING) {
+  let window: Window = areLarge || wantedBy(request) - limit > PAGING.spareHits ? null : [null, null];
+  for (let margin = areLarge ? 0 : PAGING.margin; ; margin = WIDENING * margin || 1) {
     const parts: readonly Part[] = yield* joining.gather(toJson(window));
     const { total, ranks } = yield* bestRanks(joining, request, parts);
     const written = new Map(parts.map(({ key, text }) => [key, text]));
@@ -92,7 +100,7 @@ export function* joinSearch(joining: Joining, request: SearchRequest, reply: Rep
         throw tooLarge(joining.mostBytes);
       return writeAroundHits(reply, request, total, page, (text) => reply.raw(text.slice(0, text.length)));
     }
-    const [first, last] = [ranks[offset - margin], ranks[offset + limit + margin]];
+    const [first, last] = [ranks[offset - margin], ranks[offset + limit - 1 + margin]];
     window = [first ? sent(first) : null, last ? sent(last) : null];
   }
 }

@@ -11,7 +11,6 @@ import {
   type Selection,
   sortColumn,
 } from '../../query/index.js';
-import { COUNTS } from '../document-rows.js';
 import { READING, type Reading } from '../reading.js';
 import { Bitmap } from './bitmap.js';
 import type { Column } from './column.js';
@@ -28,21 +27,19 @@ export class CachedHits {
   private readonly words: Postings | undefined;
   /** The documents that count for the rarity of a word. As among the rows, expired ones do too. */
   private readonly counted: Bitmap;
-  /** Scores go by all documents of the node, of which the table may have only the slots that it leads. */
-  private readonly scale: number;
   private readonly doubted: Bitmap;
   private readonly stale: Bitmap;
   private readonly replaced: readonly string[];
 
   constructor(
     private readonly table: DocumentTable,
-    { old, now, slots, set }: Reading,
+    { old, now, slots }: Reading,
     private readonly selection: Selection,
   ) {
     const live = table.live.copy();
     if (slots !== undefined) live.keepOnly(table.numbersIn(slots));
     this.counted = table.latest();
-    this.scale = slots === undefined ? 1 : set.sum(COUNTS.documents) / (this.counted.count() || 1);
+    if (slots !== undefined) this.counted.keepOnly(table.numbersIn(slots));
     this.stale = table.stale.copy();
     // The table may have later values of these keys than the search must see.
     this.replaced = old.keys();
@@ -90,7 +87,7 @@ export class CachedHits {
     let [count, last] = [0, -1];
     for (const entries = postings.entriesOf(id); entries.next(); last = entries.number)
       if (entries.number !== last && this.counted.has(entries.number)) count++;
-    return Math.round(count * this.scale);
+    return count;
   };
 
   /** Visits the first `count` known hits in the order of the reply, from the last to the first. */
