@@ -249,17 +249,21 @@ describe('when a node joins', () => {
     const scene = new Scene();
     const keys = scene.keysOf(scene.first);
     const [client, subscriber, plain] = [true, true, false].map((is) => new Client(scene.first, is));
-    const popped: Reply[] = [];
+    // A slot may have a third master in the middle of the change.
+    const popped = new Map<string, [reply: string, due: string]>();
     for (const key of keys) {
       for (const one of [subscriber, plain]) one.ask('SSUBSCRIBE', key);
-      new Client(scene.first).send([['BLPOP', `{${key}}`, '0']], ([reply]) => popped.push(String(reply)));
+      new Client(scene.first).send([['BLPOP', `{${key}}`, '0']], ([reply]) =>
+        popped.set(key, [String(reply), `ReplyError: ${movedTo(scene.masterOf(key), key)}`]),
+      );
     }
     scene.after(() => grow(scene.world, 1));
     const moved = keys.filter((key) => !scene.keysOf(scene.first).includes(key));
     const redirects = moved.map((key) => movedTo(scene.masterOf(key), key));
     expect(moved.length).toBeGreaterThan(0);
     expect(client.pipeline(...moved.map((key) => ['GET', key]))).toEqual(redirects);
-    expect(popped.sort()).toEqual(redirects.map((line) => `ReplyError: ${line}`).sort());
+    expect([...popped.keys()].sort()).toEqual(moved);
+    for (const [reply, due] of popped.values()) expect(reply).toBe(due);
     expect(subscriber.heard.map(([kind, key]) => `${kind} ${key}`).sort()).toEqual(
       moved.map((key) => `sunsubscribe ${key}`).sort(),
     );

@@ -33,10 +33,10 @@ describe('four nodes with shards', () => {
     scene = new Shards(1, 4);
   });
 
-  it('refuse keys of two slots, even in one shard', () => {
+  it('refuse a write by a key of another slot, even in one shard', () => {
     const near = tagOf(16382);
     for (const node of scene.world.nodes) {
-      expect(scene.ask(node, `MSETNX ${LAST} 1 ${near} 2`)).toMatch(/^CROSSSLOT/);
+      expect(scene.ask(node, `COPY ${LAST} ${near}`)).toMatch(/^CROSSSLOT/);
       expect(scene.ask(node, `RENAME ${LAST} ${near}`)).toMatch(/^CROSSSLOT/);
       expect(scene.ask(node, `EVAL return(redis.call('incr','${near}')) 1 ${LAST}`)).toMatch(/non local key/);
     }
