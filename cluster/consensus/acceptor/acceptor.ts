@@ -169,7 +169,7 @@ export class Acceptor {
     return this.promised(slot).proposer === proposer && this.mayVote(slot);
   }
 
-  prepare(slot: number, ballot: Ballot, done: (vote: Vote) => void): void {
+  prepare(slot: number, ballot: Ballot, done: (vote: Vote) => void, stored?: () => void): void {
     // A node that has forgotten votes could be the only link between two majorities, and would hide a chosen
     // proposal. Abstaining is always safe: to Paxos it is a lost message.
     if (!this.mayVote(slot)) return done(NO_VOTE);
@@ -178,7 +178,10 @@ export class Acceptor {
     if (refused !== undefined) return done(refused);
     // Lower ballots are refused from here on, before the sync. If the sync fails, that was only too strict.
     promised.ballot = ballot;
-    const answer = (vote: Vote): void => this.beforePromise(slot, ballot.proposer, () => done(vote));
+    const answer = (vote: Vote): void => {
+      stored?.();
+      this.beforePromise(slot, ballot.proposer, () => done(vote));
+    };
     // A leader prepares the same ballot again for each new key. That promise already survives a crash.
     if (compareBallots(promised.safe, ballot) >= 0) return answer({ vote: 'yes', promised: ballot });
     this.persist(slot, promised, promised.checking(answer));

@@ -2,6 +2,7 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { type Ballot, NO_BALLOT } from '../../paxos/index.js';
 import { LONG_COPY_MS } from '../../replication/index.js';
 import { hasAllOf, NO_DOTS } from '../../versions/index.js';
+import type { Vote } from '../acceptor/acceptor.js';
 import type { EncodedProposal, Rebuild } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 import type { Task } from '../task.js';
@@ -134,9 +135,12 @@ export class PreparePhase implements Question {
       this.fetching.clear();
       this.fetches.clear();
     }
-    world.acceptor.prepare(register, ballot, (vote) => {
+    const promised = (vote: Vote): void => {
       const proposals = world.acceptor.held.of(register).map(({ proposal }) => proposal);
       this.take(ask, world.topology().self, { ...vote, proposals, records: [] });
+    };
+    world.acceptor.prepare(register, ballot, promised, () => {
+      ask.isOwnStored = true;
     });
     // This node's own acceptor may have refused at once.
     if (this.ask !== ask) return;
@@ -162,7 +166,7 @@ export class PreparePhase implements Question {
   tick(now: number): void {
     const { ask } = this;
     if (ask === null) return;
-    if (ask.time.isOwnDiskLate()) this.world.diskLags();
+    if (!ask.isOwnStored && ask.time.isOwnDiskLate()) this.world.diskLags();
     if (ask.time.isOver) return this.events.lost(NO_BALLOT);
     this.mayEnd(ask);
     if (this.ask === ask)

@@ -22,6 +22,8 @@ export class Ask {
   /** This node's records of the requested keys at the time of the request. */
   readonly own: readonly (KeyRecord | null)[];
   readonly answers = new Map<number, AskAnswer>();
+  /** True once the disk has this node's promise, which may still wait for the end of a read lease. */
+  isOwnStored = false;
   readonly failed = new Set<number>();
   readonly time: RoundTime;
 
