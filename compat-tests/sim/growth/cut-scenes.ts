@@ -28,6 +28,12 @@ export function grown(scene = new ThreeNodes(1, { sloppy: 'default' })): ThreeNo
   return scene;
 }
 
+/** Below cluster level 28 a cluster gets no shards by itself. */
+function grownAt(seed: number, level: number | undefined): ThreeNodes {
+  const sharding = level === undefined ? 'auto' : 'consensus';
+  return grown(new ThreeNodes(seed, { sloppy: 'default', sharding }, level));
+}
+
 /** Two replicas cannot reach each other, so each coordinates the slot with the help of the third. */
 export function brokenLink(seed: number, sharding: Sharding, isBySlot = false): readonly string[] {
   const scene = new ThreeNodes(seed, { sharding, sloppy: 'default' });
@@ -57,8 +63,8 @@ export function brokenLink(seed: number, sharding: Sharding, isBySlot = false): 
 }
 
 /** Two replicas are on one side of a split. The third is on the other, with the node that could stand in. */
-export function splitInHalves(seed: number): readonly string[] {
-  const scene = grown(new ThreeNodes(seed, { sloppy: 'default' }));
+export function splitInHalves(seed: number, level?: number): readonly string[] {
+  const scene = grownAt(seed, level);
   const { world } = scene;
   const most = world.replicasOf('k').slice(0, 2);
   const rest = world.nodes.filter((node) => !most.includes(node));
@@ -79,8 +85,8 @@ export function splitInHalves(seed: number): readonly string[] {
  * The leader dies right after a reply, and the other replicas lose each other. The fourth node reaches both,
  * but neither can learn that the write was chosen.
  */
-export function unconnectedReplicas(seed: number): readonly string[] {
-  const scene = grown(new ThreeNodes(seed, { sloppy: 'default' }));
+export function unconnectedReplicas(seed: number, level?: number): readonly string[] {
+  const scene = grownAt(seed, level);
   const { world } = scene;
   const [leader, ...voters] = world.replicasOf('k');
   const outsider = world.nodes.find((node) => node !== leader && !voters.includes(node))!;

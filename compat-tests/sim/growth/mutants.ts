@@ -6,6 +6,7 @@ import type { DifferingRange } from '../../../cluster/healing/anti-entropy/leaf-
 import { RangeRepair } from '../../../cluster/healing/anti-entropy/range-repair.js';
 import { type SentRecord, Wire } from '../../../cluster/healing/anti-entropy/wire.js';
 import { RingControl } from '../../../cluster/rebalance/ring-control.js';
+import { ClusterLevel } from '../../../cluster/ring/cluster-level.js';
 import { Topology } from '../../../cluster/ring/index.js';
 import { SummaryLog } from '../../../storage/indexes/summary-log.js';
 import { SummaryRowWriter } from '../../../storage/indexes/summary-rows.js';
@@ -53,6 +54,9 @@ function keepSendersNumbers(): Undo {
     undoTaking();
   };
 }
+
+/** From the next level on, the leaders confirm a quorum read of several slots, which hides its mistakes. */
+const UNCONFIRMED_READS = ClusterLevel.Transactions - 1;
 
 export const growthMutants: readonly Mutant[] = [
   without('no flush', 'a flushed database keeps its leaves', SummaryLog.prototype, 'cleared'),
@@ -124,13 +128,16 @@ export const growthMutants: readonly Mutant[] = [
         },
     ),
   ),
-  inScene('growth: fallbacks counted', 'a fallback counts towards a majority', splitInHalves, () =>
-    replace(Topology.prototype, 'countsFallbacks', () => () => true),
+  inScene(
+    'growth: fallbacks counted',
+    'a fallback counts towards a majority',
+    (seed) => splitInHalves(seed, UNCONFIRMED_READS),
+    () => replace(Topology.prototype, 'countsFallbacks', () => () => true),
   ),
   inScene(
     'growth: proposal ignored',
     'a replica without a majority answers a quorum read in spite of a pending proposal',
-    unconnectedReplicas,
+    (seed) => unconnectedReplicas(seed, UNCONFIRMED_READS),
     () =>
       replace<Registers, unknown[], boolean>(
         Registers.prototype,

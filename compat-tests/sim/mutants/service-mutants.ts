@@ -102,7 +102,7 @@ export const serviceMutants: readonly Mutant[] = [
   inScene(
     'pop in doubt given up on shards',
     'a pop fails like any other step when its shard loses the majority',
-    (seed) => popsInDoubt(seed, ['BLPOP across slots'], 'its shard loses the majority', true),
+    (seed) => popsInDoubt(seed, ['BLPOP'], 'its shard loses the majority', true),
     giveUpPops,
   ),
   inScene('endless duel', 'two leaders of a heavy proposal never make way', heavyProposalLeft, () =>
