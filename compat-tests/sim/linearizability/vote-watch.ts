@@ -27,12 +27,17 @@ export class VoteWatch {
   watch(nodeId: string, acceptor: Acceptor): void {
     const prepare = acceptor.prepare.bind(acceptor);
     const accept = acceptor.accept.bind(acceptor);
-    acceptor.prepare = (slot, ballot, done) => {
+    acceptor.prepare = (slot, ballot, done, stored) => {
       const { floor } = this.of(nodeId, slot);
-      prepare(slot, ballot, (vote) => {
-        this.hear(nodeId, slot, ballot, compareBallots(ballot, floor) < 0, vote, ballot);
-        done(vote);
-      });
+      prepare(
+        slot,
+        ballot,
+        (vote) => {
+          this.hear(nodeId, slot, ballot, compareBallots(ballot, floor) < 0, vote, ballot);
+          done(vote);
+        },
+        stored,
+      );
     };
     acceptor.accept = (proposal, encoded, done) => {
       const { slot, ballot } = proposal;
