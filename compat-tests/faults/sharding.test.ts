@@ -82,7 +82,7 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
     expect(check.text).toContain('`ringkv replicas 5`');
     expect(check.text).not.toContain('MSET');
     expect(check.code).toBe(3);
-    expect(check.text).toMatch(/^EVAL +queue:mail:\* +queue:mail:$.*slot-prefixes "queue:mail:"/ms);
+    expect(check.text).toMatch(/^EVAL +queue:mail:\* +queue:mail:$.*slot-prefixes "queue:\*:"/ms);
     expect(await ringkv('shard')).toMatchObject({
       code: 0,
       text: expect.stringMatching(/one leader for each shard\n$/),

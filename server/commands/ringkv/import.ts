@@ -1,4 +1,4 @@
-import { DEFAULT, hasSearch, modeName, SERIAL, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import { DEFAULT, modeName, SERIAL, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import { Errors, toWire } from '../../protocol/resp/index.js';
 import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
@@ -44,7 +44,6 @@ export const importCommand: ServerCommandSpec = {
       : topology.members.map((member, i) => clusterNode(member, views[i], client.via));
     reply.value({
       mode: topology.alone ? 'single' : modeName(topology),
-      'has-search': Number(hasSearch(topology)),
       databases,
       'max-value-bytes': maxValueBytes(call),
       // Importers treat this value as unlimited.

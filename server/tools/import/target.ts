@@ -210,7 +210,8 @@ export class Target {
         if (error.message.startsWith('ERR')) return [];
         throw error;
       });
-      this.note(fieldsOf(fields), fieldsOf(settings));
+      const hasSearch = fieldsOf(fields).get('mode') !== 'sharded' || (await namesSearch(link));
+      this.note(fieldsOf(fields), fieldsOf(settings), hasSearch);
       for (const argv of this.greeting) await link.command(...argv);
       if (db !== 0) await link.command('SELECT', String(db));
       return link;
@@ -227,11 +228,15 @@ export class Target {
     }
   }
 
-  private note(fields: ReadonlyMap<string, Reply>, typeSettings: ReadonlyMap<string, Reply>): void {
+  private note(
+    fields: ReadonlyMap<string, Reply>,
+    typeSettings: ReadonlyMap<string, Reply>,
+    hasSearch: boolean,
+  ): void {
     const { address } = this;
     this.limits = {
       mode: fields.get('mode') as Limits['mode'],
-      hasSearch: fields.get('mode') !== 'sharded' || Number(fields.get('has-search')) === 1,
+      hasSearch,
       databases: Number(fields.get('databases')),
       valueBytes: Number(fields.get('max-value-bytes')),
       siblings: Number(fields.get('max-siblings')),
@@ -258,4 +263,14 @@ export async function* pages(
     cursor = next;
     if (names.length > 0) yield names;
   } while (cursor !== '0');
+}
+
+/** A sharded cluster names the module only if it can have indexes. A config file may have renamed HELLO. */
+async function namesSearch(link: NodeLink): Promise<boolean> {
+  const hello = await link.command('HELLO').catch((error: Error) => {
+    if (error.message.startsWith('ERR')) return [];
+    throw error;
+  });
+  const modules = (fieldsOf(hello).get('modules') ?? []) as readonly Reply[];
+  return modules.some((module) => fieldsOf(module).get('name') === 'search');
 }
