@@ -92,6 +92,7 @@ export class RegistersBench {
 
   constructor() {
     this.registers = new Registers({
+      sweepWaits: { delaysStep: () => false },
       ...testContext({
         store: this.store,
         topology: () => this.topology,

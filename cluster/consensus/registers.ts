@@ -6,7 +6,7 @@ import {
   type Operation,
   type SerialOperations,
   type StoredKey,
-  SweepWaits,
+  type SweepWaits,
   type WritePause,
 } from '../replication/index.js';
 import { ONLY_SHARD, type Topology } from '../ring/index.js';
@@ -46,6 +46,8 @@ export interface RegistersOptions extends NodeContext, LeaderContext, EndWorld, 
   /** Sends the entry's record, which was stored in this turn, to the key's other replicas. */
   readonly spread: (entry: RecordEntry) => void;
   readonly pause: WritePause;
+  /** The coordinator's, so that a read which becomes a step does not wait a second time. */
+  readonly sweepWaits: Pick<SweepWaits, 'delaysStep'>;
   readonly fetchFrom: FetchFrom;
   readonly mayVote: (slot: number) => boolean;
   /** Reports that a saved promise or proposal of the slot cannot be read. */
@@ -82,7 +84,6 @@ export class Registers implements SerialOperations {
   private readonly askers = new Map<number, Leader>();
   private readonly abandoned: AbandonedProposals;
   private readonly unreadable: UnreadableProposals;
-  private readonly sweepWaits: SweepWaits;
   private readonly world: LeaderHost;
   private readonly voter: Voter;
   private readonly wire: RegisterWire;
@@ -116,7 +117,6 @@ export class Registers implements SerialOperations {
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
     this.abandoned = new AbandonedProposals(options, this.acceptor);
     this.unreadable = new UnreadableProposals(options, this.acceptor, (slot) => this.dropProposals(slot));
-    this.sweepWaits = new SweepWaits(options);
     this.world = this.makeWorld();
     this.recoveries = new DamagedKeyRecovery(this.world, options.requests);
     this.acceptor.restore(saved, options.doubt);
@@ -526,7 +526,7 @@ export class Registers implements SerialOperations {
   }
 
   private run(batch: Batch, operation: Operation): void {
-    if (this.sweepWaits.delaysStep(operation)) return;
+    if (this.options.sweepWaits.delaysStep(operation)) return;
     this.running = batch;
     this.keysRun += operation.count;
     operation.request.run(operation);

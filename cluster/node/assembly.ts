@@ -380,6 +380,7 @@ export class Assembly {
       maxClockDrift: settings.maxClockDrift,
       tenureVersion: (register) => this.node.absences.tenureVersion(register),
       pause: this.node.coordinator.pause,
+      sweepWaits: this.node.coordinator.sweepWaits,
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead && !this.isProvisional,
       doubt: (slot) => this.voteRecovery.doubt(slot),
     });

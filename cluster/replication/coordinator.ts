@@ -79,7 +79,7 @@ export class Coordinator extends Versioning {
   private readonly freshnessGates: FreshnessGates;
   private readonly sequencer: Sequencer;
   private readonly coldPages: ColdPages;
-  private readonly sweepWaits: SweepWaits;
+  readonly sweepWaits: SweepWaits;
   private readonly commitWaiters: CommitWaiters;
   private readonly progress: CoordinatorContext['progress'];
 

@@ -28,7 +28,7 @@ export { ifReadable } from './large/readable.js';
 export { RecordSender } from './large/record-sender.js';
 export { hasLargeValue, type ReplyRoom } from './large/reply-room.js';
 export { mayNeedSplit, splitSiblings } from './large/split-siblings.js';
-export { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
+export { awaitsSweep, type SweepWaits } from './large/sweep-waits.js';
 export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';
 export {
   askAgain,
