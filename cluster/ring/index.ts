@@ -81,7 +81,16 @@ export {
   type ToldSharding,
   toldSharding,
 } from './shards.js';
-export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
+export {
+  prefixOf,
+  redisSlotOf,
+  SLOTS,
+  setSlotPrefixes,
+  slotOf,
+  slotPrefixes,
+  slotsBy,
+  tagOf,
+} from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
 export { vitalRacks } from './vital-racks.js';
 export {

@@ -33,7 +33,14 @@ function crc16(text: string, start: number, end: number): number {
 }
 
 /** The patterns of `slot-prefixes`, each split at its `*` characters. */
-let prefixes: readonly (readonly string[])[] = [];
+type Patterns = readonly (readonly string[])[];
+
+const NO_PATTERNS: Patterns = [];
+let prefixes = NO_PATTERNS;
+
+function parsed(patterns: string): Patterns {
+  return patterns.split(' ').flatMap((pattern) => (pattern === '' ? [] : [pattern.split('*')]));
+}
 
 /**
  * Sets the patterns by which keys with a common prefix share a slot, for programs that do not use hash tags.
@@ -41,15 +48,31 @@ let prefixes: readonly (readonly string[])[] = [];
  * are computed everywhere. It must be set before any data is read, and never changes for a data folder.
  */
 export function setSlotPrefixes(patterns: string): void {
-  prefixes = patterns.split(' ').flatMap((pattern) => (pattern === '' ? [] : [pattern.split('*')]));
+  prefixes = parsed(patterns);
+}
+
+/** Returns the prefixes that `slotOf` uses, as the setting writes them. */
+export function slotPrefixes(): string {
+  return prefixes.map((parts) => parts.join('*')).join(' ');
+}
+
+/** Returns what `slotOf` would be with these prefixes. */
+export function slotsBy(patterns: string): (key: string) => number {
+  const others = parsed(patterns);
+  return (key) => slotBy(key, others);
+}
+
+/** Returns the start of a key without a hash tag that decides its slot, or '' if no pattern matches. */
+export function prefixOf(key: string, patterns: string): string {
+  return key.slice(0, prefixLength(key, parsed(patterns)));
 }
 
 /**
  * Returns the length of the key's prefix that matches a pattern of `slot-prefixes`, or 0 if no pattern
  * matches.
  */
-function prefixLength(key: string): number {
-  for (const [first, ...others] of prefixes) {
+function prefixLength(key: string, patterns: Patterns): number {
+  for (const [first, ...others] of patterns) {
     if (!key.startsWith(first)) continue;
     let end = first.length;
     for (const part of others) {
@@ -64,15 +87,15 @@ function prefixLength(key: string): number {
 
 /** The slot (0..16383) of a key given as latin1 bytes. */
 export function slotOf(key: string): number {
-  return slotBy(key, prefixes.length > 0);
+  return slotBy(key, prefixes);
 }
 
 /** Returns the key's slot as Redis Cluster computes it, ignoring `slot-prefixes`. */
 export function redisSlotOf(key: string): number {
-  return slotBy(key, false);
+  return slotBy(key, NO_PATTERNS);
 }
 
-function slotBy(key: string, usesPrefixes: boolean): number {
+function slotBy(key: string, patterns: Patterns): number {
   let start = 0;
   let end = key.length;
   const open = key.indexOf('{');
@@ -84,7 +107,7 @@ function slotBy(key: string, usesPrefixes: boolean): number {
       end = close;
     }
   }
-  if (usesPrefixes && end === key.length) end = prefixLength(key) || end;
+  if (patterns.length > 0 && end === key.length) end = prefixLength(key, patterns) || end;
   return crc16(key, start, end) & (SLOTS - 1);
 }
 
