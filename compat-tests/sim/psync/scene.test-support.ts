@@ -30,6 +30,8 @@ class Replica {
   /** The steps at the end of each Unix second that a continuous backup would restore. */
   readonly stepsBySecond = new Map<number, number[]>();
   private second = Infinity;
+  /** The second in which the stream has its first flush. A continuous backup names the one before it. */
+  flushedIn: number | undefined;
   readonly functionCommands: string[] = [];
   copies = 0;
   resumes = 0;
@@ -114,6 +116,7 @@ class Replica {
       else if (name === 'FUNCTION') this.functionCommands.push(key);
       else if (name === 'FLUSHALL') {
         this.data.clear();
+        this.flushedIn ??= this.second;
         before = [];
       } else if (name === 'MULTI' || name === 'EXEC') isInMulti = name === 'MULTI';
       else if (name === 'PING' && key !== undefined) this.stamp(Math.floor(Number(key) / 1000), isInMulti);

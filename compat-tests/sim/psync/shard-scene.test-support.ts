@@ -10,7 +10,7 @@ export const TAGS = [0, 600, 3000, 6000, 9000, 12_000, 16_383].map(tagOf);
 
 interface Step {
   readonly tag: number;
-  readonly sent: number;
+  readonly sentMs: number;
   acknowledged: number;
 }
 
@@ -19,9 +19,7 @@ export class ShardScene extends Scene {
   private readonly steps: Step[] = [];
   private readonly beganMs = this.first.clock!.now() - this.world.queue.now;
   /** The counters begin anew in this second. */
-  private flushedIn = Infinity;
-  /** A second may lack the steps that were acknowledged in so many seconds at its end. */
-  protected readonly openSeconds: number = 0;
+  flushedIn = Infinity;
 
   constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
     super(seed, { sharding: 'consensus', sloppy: 'default', ...settings }, supportedLevel);
@@ -98,11 +96,16 @@ export class ShardScene extends Scene {
   }
 
   protected override write(node: SimNode): void {
-    const step = { tag: this.steps.length % TAGS.length, sent: this.unixSecond, acknowledged: Infinity };
+    const step = { tag: this.steps.length % TAGS.length, sentMs: this.nowMs, acknowledged: Infinity };
     this.steps.push(step);
     new ClientLink(node).send([stepOn(TAGS[step.tag]).split(' ')], (replies) => {
       if (replies[0] === null) step.acknowledged = this.unixSecond;
     });
+  }
+
+  /** A second has no step that was sent at this time or later. */
+  protected endOf(second: number): number {
+    return 1000 * (second + 1);
   }
 
   private get unixSecond(): number {
@@ -113,11 +116,12 @@ export class ShardScene extends Scene {
   private *wrongSeconds(): Iterable<string> {
     if (this.steps.every(({ acknowledged }) => acknowledged === Infinity)) yield 'no step was acknowledged';
     for (const [second, counters] of this.replica.stepsBySecond)
-      for (const [i, count] of this.steps[0].sent <= second && second < this.flushedIn
+      for (const [i, count] of this.steps[0].sentMs < 1000 * (second + 1) && second < this.flushedIn
         ? counters.entries()
         : []) {
-        const sent = this.steps.filter(({ tag, sent }) => tag === i && sent <= second);
-        const least = sent.filter(({ acknowledged }) => acknowledged <= second - this.openSeconds).length;
+        const endMs = this.endOf(second);
+        const sent = this.steps.filter(({ tag, sentMs }) => tag === i && sentMs < endMs);
+        const least = sent.filter(({ acknowledged }) => acknowledged <= second).length;
         if (count < least || count > sent.length)
           yield `${TAGS[i]} has ${count} steps in second ${second}, instead of ${least} to ${sent.length}`;
       }

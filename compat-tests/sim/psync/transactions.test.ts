@@ -16,6 +16,7 @@ import { UnitReader } from '../../../server/execution/psync/joined/units.js';
 import { Differences } from '../../../server/execution/psync/mirror/differences.js';
 import { MirrorWaits } from '../../../server/execution/psync/mirror-waits.js';
 import { QUEUE_DB } from '../../../server/execution/psync/progress.js';
+import { ClientLink } from '../commands/client-link.js';
 import { around, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import { simulate } from '../simulation.js';
 import { transactionPlan } from '../transactions/transaction-plan.js';
@@ -35,7 +36,7 @@ const returns = (owner: { prototype: object }, name: string, value?: unknown): U
 
 /** With each step of one shard, money moves between accounts. */
 class Bank extends ShardScene {
-  protected override readonly openSeconds = 1;
+  private readonly transfers: { readonly sentMs: number; endedMs: number }[] = [];
   isOpen = true;
   pick = (): readonly string[] => this.world.random.shuffled(ACCOUNTS).slice(0, 2);
 
@@ -53,10 +54,27 @@ class Bank extends ShardScene {
     return bank;
   }
 
-  transfer([from, ...others]: readonly string[], node = this.anybody()): () => string {
+  transfer([from, ...others]: readonly string[], node = this.anybody()): () => void {
     const amount = 1 + this.world.random.below(1e6);
     const gains = others.map((key) => `INCRBY ${key} ${amount}`);
-    return this.send(node, 'MULTI', `DECRBY ${from} ${amount * others.length}`, ...gains, 'EXEC');
+    const lines = ['MULTI', `DECRBY ${from} ${amount * others.length}`, ...gains, 'EXEC'];
+    const commands = lines.map((line) => line.split(' '));
+    const transfer = { sentMs: this.nowMs, endedMs: Infinity };
+    this.transfers.push(transfer);
+    new ClientLink(node).send(commands, (replies) => {
+      if (Array.isArray(replies.at(-1))) transfer.endedMs = this.nowMs;
+    });
+    return () => this.world.runUntil(() => transfer.endedMs < Infinity);
+  }
+
+  /** A second lasts until its transfers have run, but never beyond the next one. */
+  protected override endOf(second: number): number {
+    const endMs = super.endOf(second);
+    // The shards recover a transfer whose node has died within two seconds.
+    const ends = this.transfers
+      .filter(({ sentMs }) => sentMs < endMs)
+      .map(({ sentMs, endedMs }) => (endedMs < Infinity ? endedMs : sentMs + 2000));
+    return Math.min(endMs + 1000, Math.max(endMs, ...ends));
   }
 
   protected override write(node: SimNode): void {
@@ -73,6 +91,33 @@ async function loseNumber(bank: Bank): Promise<void> {
   bank.transfer([A, B]);
   await bank.run(300).finally(undo);
 }
+
+/** The part of `B` runs its last stage in the next second, while the other shards take further writes. */
+async function spanSeconds(bank: Bank, lastStage: number, send: () => void): Promise<void> {
+  bank.isOpen = false;
+  await bank.busy(1600 - (bank.nowMs % 1000));
+  const undo = around<TransactionSender, [unknown, number, RunStep]>(
+    TransactionSender.prototype,
+    'insist',
+    (sender, insist, ...args) =>
+      args[1] === SHARD_OF_B && (args[2].stage ?? 0) === lastStage
+        ? sender['context'].clock.setTimer(500, () => insist(...args))
+        : insist(...args),
+  );
+  send();
+  await bank.busy(1500).finally(undo);
+}
+
+/** A convoy waits for the second of its last part, and holds back the writes behind the others. */
+const leavingToLaterSecond = (): Undo => {
+  const undo = [
+    returns(Merge, 'isLate', false),
+    around<Merge, [number, number]>(Merge.prototype, 'mayBegin', (merge, mayBegin, second, _, ...rest) =>
+      mayBegin(second, merge.second, ...rest),
+    ),
+  ];
+  return () => undo.map((one) => one());
+};
 
 const ignoringPartners = (): Undo =>
   around(Merge.prototype, 'run', (merge: Merge, run, ...args) => {
@@ -143,6 +188,25 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
         (_, add, change) => change.db === QUEUE_DB || add(change),
       ),
   ]),
+  [
+    'a second ends between two parts',
+    async () => {
+      const bank = await Bank.quiet();
+      await spanSeconds(bank, 0, () => bank.transfer([ACCOUNTS[0], B]));
+      return [...(await bank.wrongs()), ...(bank.gaps > 0 ? ['gaps'] : [])];
+    },
+    leavingToLaterSecond,
+  ],
+  [
+    'a second ends within a flush, and the second before it is restored',
+    async () => {
+      const bank = await Bank.quiet();
+      await spanSeconds(bank, 1, () => bank.flush());
+      bank.flushedIn = bank.replica.flushedIn!;
+      return bank.wrongs();
+    },
+    leavingToLaterSecond,
+  ],
   [
     'a part runs seconds after the other',
     async () => {

@@ -101,10 +101,27 @@ it('a part that writes nothing holds nothing up', () => {
   expect(joined(sharing('a:1>1=1', 'KV.RAN [1,1,[]]'))).toBe('DEL a');
 });
 
-it('a transaction that spans two seconds belongs to the later one, and one of three makes a gap', () => {
-  expect(joined(sharing('a:1>1=1, @101', '@101, x:1>0=1'))).toBe('@101, MULTI, DEL x, DEL a, EXEC');
+it('a transaction that spans two seconds belongs to the earlier one, with the writes behind it', () => {
+  expect(joined(sharing('a:1>1=1, DEL b, @101, DEL c', '@101, DEL w, x:1>0=1, DEL y'))).toBe(
+    'MULTI, DEL a, DEL w, DEL x, EXEC, DEL b, @101, DEL c, DEL y',
+  );
+});
+
+it('a shard that a transaction has taken into the next second waits there for the others', () => {
+  expect(joined(sharing('a:1>1=1, @101', '@101, x:1>0=1, DEL y', 'DEL p'))).toBe(
+    'DEL p, MULTI, DEL a, DEL x, EXEC',
+  );
+});
+
+it('a transaction that spans three seconds makes gaps of the first two', () => {
   expect(joined(sharing('a:1>1=1, @101, @102', '@101, @102, x:1>0=1'))).toBe(
-    '@101, MULTI, @102, EXEC, MULTI, DEL x, DEL a, EXEC',
+    'MULTI, @101, EXEC, MULTI, @102, EXEC, MULTI, DEL x, DEL a, EXEC',
+  );
+});
+
+it("a second that ends within one shard's transaction stays a gap if a convoy takes that along", () => {
+  expect(joined(sharing('a:1>1=1, @101', 'MULTI, DEL w, @101, EXEC, x:1>0=1'))).toBe(
+    'MULTI, DEL a, DEL w, DEL x, EXEC, MULTI, @101, EXEC',
   );
 });
 

@@ -17,6 +17,9 @@ export interface MergedShard extends ConvoyShard {
   pass(): void;
 }
 
+/** The beginning of a later second, at which a shard waits. */
+type Stop = Pick<Unit, 'second' | 'isTransaction'>;
+
 /** Thrown if the joined stream cannot express a change of a shard. */
 export class CannotJoin extends Error {}
 
@@ -31,8 +34,9 @@ export interface Cut {
  * Joins the units of several shards into one stream.
  *
  * Promise: each shard's units keep their order, and stay whole, and so does a transaction across shards.
- * Where a time stands outside a transaction, each shard is as it was when its leader's clock reached that
- * second, or as before a transaction that began in the last second and had not ended everywhere by then.
+ * Where a time stands outside a transaction, it follows all that each shard did until its leader's clock
+ * reached that second. Of that second, only the rest of the transactions that had begun to run precede it,
+ * with what their shards did before those parts.
  */
 export class Merge {
   /** The highest database that a flush has selected. */
@@ -59,12 +63,12 @@ export class Merge {
       const waiting = this.drain(shards, out, usual, cut);
       const timely = waiting.filter((_, i) => !this.astray.has(shards[i]));
       if (timely.includes(undefined)) return;
-      const units = timely as Unit[];
+      const stops = timely as Stop[];
       // All shards are astray if all clocks were set back.
-      const next = units.length > 0 ? Math.min(...units.map(({ second }) => second!)) : usual;
+      const next = stops.length > 0 ? Math.min(...stops.map(({ second }) => second!)) : usual;
       if (next === this.second) return;
       if (next < this.second) this.doubtedUntil = next;
-      const isExact = units.length === shards.length && units.every(({ isTransaction }) => !isTransaction);
+      const isExact = stops.length === shards.length && stops.every(({ isTransaction }) => !isTransaction);
       const isLate = this.isLate(shards, waiting, next);
       const isHalfFlushed = shards.some(({ marks }) => marks.some((mark, db) => mark < this.marks[db]));
       this.stamp(out, next, !isExact || isLate || isHalfFlushed || this.second < this.doubtedUntil);
@@ -78,31 +82,35 @@ export class Merge {
   }
 
   /**
-   * Returns for each shard the unit of a later second that stops it, if any. That may be another shard's,
-   * behind which a part of its next transaction stands.
+   * Returns for each shard the later second that stops it, if any. That may be another shard's, behind which
+   * a part of its next transaction stands.
    */
   private drain(
     shards: readonly MergedShard[],
     out: CommandBuffer,
     usual: number,
     cut: Cut | undefined,
-  ): (Unit | undefined)[] {
+  ): (Stop | undefined)[] {
     // Shallow convoys go first. A deep one would take along all that precedes its parts.
     let depth = 1;
     let [hasPassed, isTooDeep] = [false, false];
-    let stop: Unit | undefined;
-    const mayTake = (shard: MergedShard, skipped: number): boolean => {
+    let stop: Stop | undefined;
+    const mayTake = (shard: MergedShard, skipped: number, lastSecond: number): boolean => {
       const unit = shard.peek(skipped);
       const end = cut?.offsets[shards.indexOf(shard)] ?? Infinity;
       stop = undefined;
       if (unit === undefined) shard.isAwaited ||= skipped > 0 && shard.peek(skipped - 1)!.offset < end;
       else if (unit.offset > end) return false;
       else if (skipped === depth) isTooDeep = true;
-      else if (this.mayBegin(unit.second, shard, usual, cut)) return true;
+      else if (this.mayBegin(unit.second, lastSecond, shard, usual, cut)) return true;
       else stop = unit;
       return false;
     };
     const passNext = (shard: MergedShard): boolean => {
+      if (this.isAhead(shard) && !this.mayBegin(shard.second, this.second, shard, usual, cut)) {
+        stop = { second: shard.second, isTransaction: false };
+        return false;
+      }
       const units = this.nextUnits(shard, shards, mayTake);
       if (units === undefined) return false;
       this.write(units, shards.at(-1)!, out);
@@ -120,16 +128,27 @@ export class Merge {
     }
   }
 
-  /** Returns the shard's next unit with those that must go with it, if they may all go. */
+  /** Whether a convoy has taken the shard into the next second. */
+  private isAhead(shard: MergedShard): boolean {
+    return shard.second === this.second + 1 && !this.astray.has(shard);
+  }
+
+  /**
+   * Returns the shard's next unit with those that must go with it, if they may all go. Writes behind a part
+   * are acknowledged before its partners have run. So a convoy belongs to the second of its earliest part.
+   */
   private nextUnits(
     shard: MergedShard,
     shards: readonly MergedShard[],
-    mayTake: (shard: MergedShard, skipped: number) => boolean,
+    mayTake: (shard: MergedShard, skipped: number, lastSecond: number) => boolean,
   ): (readonly [MergedShard, Unit])[] | undefined {
     const { next } = shard;
-    if (next === undefined || !this.joinsTransactions || !hasPartners(next))
-      return mayTake(shard, 0) ? [[shard, next!]] : undefined;
-    const convoy = findConvoy(shard, shards, mayTake);
+    if (!mayTake(shard, 0, this.second)) return undefined;
+    if (!this.joinsTransactions || !hasPartners(next!)) return [[shard, next!]];
+    // A transaction that is late already would bring much of the next second along.
+    const isOverdue = shards.some((one) => one.second < this.second && !this.astray.has(one));
+    const lastSecond = isOverdue ? this.second : this.second + 1;
+    const convoy = findConvoy(shard, shards, (one, skipped) => mayTake(one, skipped, lastSecond));
     return (
       convoy &&
       [...convoy].flatMap(([one, { count }]) =>
@@ -138,18 +157,24 @@ export class Merge {
     );
   }
 
-  /** Whether a transaction has held a shard back since before the second that ends at `next`. */
+  /** Whether a transaction holds back something that a shard did before the second `next`. */
   private isLate(
     shards: readonly MergedShard[],
-    stops: readonly (Unit | undefined)[],
+    stops: readonly (Stop | undefined)[],
     next: number,
   ): boolean {
-    return shards.some((shard, i) => shard.next !== stops[i] && shard.second < next - 1);
+    return shards.some((shard, i) => shard.next !== stops[i] && shard.second < next);
   }
 
   /** Whether a shard may go on into this second. */
-  private mayBegin(second: number | undefined, shard: MergedShard, usual: number, cut?: Cut): boolean {
-    if (second === undefined || !this.waitsAt(second, shard, usual)) return true;
+  private mayBegin(
+    second: number | undefined,
+    lastSecond: number,
+    shard: MergedShard,
+    usual: number,
+    cut: Cut | undefined,
+  ): boolean {
+    if (second === undefined || !this.waitsAt(second, shard, usual) || second <= lastSecond) return true;
     if (!cut?.isForced || this.second === 0) return false;
     this.doubt(second);
     return true;
@@ -185,7 +210,9 @@ export class Merge {
   ): void {
     const isSeveral = units.reduce((sum, [, { changes }]) => sum + changes.length, 0) > 1;
     if (isSeveral) out.add(['MULTI']);
-    for (const [shard, { changes }] of units) {
+    for (const [shard, { changes, second, isTransaction }] of units) {
+      // The shard does not know which of these changes belong to this second.
+      if (isTransaction && second !== undefined && second > this.second) this.doubt(second);
       for (const change of changes) {
         if ('marks' in change) this.flush(change, shard, out);
         else if (this.counts(change, shard, shard === last)) {
