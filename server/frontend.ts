@@ -16,6 +16,7 @@ import {
   ClusterUsers,
   DATABASES_ROW,
   Databases,
+  followPrefixes,
   followReplicas,
   LostSlots,
   Question,
@@ -143,6 +144,15 @@ export class Frontend {
       host.log.warn({}, warning);
     node.addPart(warnOfLayout(() => node.topology, settings, host.log));
     node.addPart(followReplicas(settings, () => node.topology, host.log));
+    // The table of tracked keys is kept by slot.
+    node.addPart(
+      followPrefixes(
+        settings,
+        () => node.topology,
+        host.log,
+        () => this.tracking.flushed(),
+      ),
+    );
   }
 
   /** Samples the statistics and updates the hot keys. Call it ten times a second. */

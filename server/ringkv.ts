@@ -1,12 +1,7 @@
 import type { Logger } from 'pino';
 import type { Log } from '../cluster/environment.js';
 import { LostClock, type Node } from '../cluster/node/index.js';
-import {
-  clusterLevelObjection,
-  NEWEST_CLUSTER_LEVEL,
-  setSlotPrefixes,
-  shapeObjection,
-} from '../cluster/ring/index.js';
+import { clusterLevelObjection, NEWEST_CLUSTER_LEVEL, shapeObjection } from '../cluster/ring/index.js';
 import { RateLimitedLog } from '../cluster/transport/index.js';
 import { hlcFromMs } from '../cluster/versions/index.js';
 import { isCorruption } from '../storage/engine/index.js';
@@ -107,7 +102,6 @@ async function assemble(
   beganAt: number,
 ): Promise<RunningServer> {
   const { values } = settings;
-  setSlotPrefixes(values.slotPrefixes);
   const tls = openCertificates(settings, log, systemClock.now);
   const saved = await readRows(database.engine, hlcFromMs(systemClock.now() + values.maxClockDrift));
   const { ring } = saved.facts;

@@ -146,6 +146,6 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
   'a cluster refuses them': 'swapdb',
   'they take the same snapshot as SAVE': 'bgsave sync psync kv.backup',
   'they change the ring, and data moves in the background':
-    'kv.leave kv.remove kv.replace kv.weight kv.move kv.rollback kv.shard kv.unshard kv.replicas',
+    'kv.leave kv.remove kv.replace kv.weight kv.move kv.rollback kv.shard kv.unshard kv.replicas kv.prefixes',
   'they stop the node, or are meant for tests': 'shutdown debug',
 };

@@ -34,7 +34,10 @@ export type Ending = 'served' | 'timeout' | 'gone' | 'stopping' | 'lost' | { rea
 
 /** A blocking command such as `BLPOP`. The server and the simulator each implement it. */
 export interface BlockingCommand {
-  /** The slots of the command's keys, without duplicates, in the order in which they are tried. */
+  /**
+   * The slots of the command's keys, without duplicates, in the order in which they are tried. It is another
+   * array after the slot prefixes have changed.
+   */
   readonly slots: readonly number[];
   /** The command's timeout in ms, or 0 to wait for ever. */
   readonly timeoutMs: number;
@@ -106,7 +109,8 @@ interface Stand {
  * to the coordinators.
  */
 export class BlockedClient {
-  private readonly stands: readonly Stand[];
+  private slots: readonly number[];
+  private stands: readonly Stand[];
   /** The time (`Clock.elapsed`) at which the client times out, or 0 for never. */
   private readonly deadline: number;
   private timer: TimerHandle | null = null;
@@ -127,6 +131,7 @@ export class BlockedClient {
     private readonly command: BlockingCommand,
   ) {
     const { slots, timeoutMs } = command;
+    this.slots = slots;
     this.stands = slots.map((slot) => ({ slot, wants: 'element', ticket: 0, coordinator: NOBODY }));
     this.deadline = timeoutMs === 0 ? 0 : host.clock.elapsed() + timeoutMs;
   }
@@ -144,6 +149,7 @@ export class BlockedClient {
     if (this.isGoing) return;
     this.isGoing = true;
     while (!this.isVisiting && !this.isOver) {
+      this.followSlots();
       const { stands, ending } = this;
       if (ending !== null) this.finish(ending, NOBODY);
       else {
@@ -160,9 +166,10 @@ export class BlockedClient {
 
   /** Called when the slot's coordinator says that it is this client's turn to pop. */
   called(slot: number): void {
-    const stand = this.stands.find((one) => one.slot === slot);
-    if (stand === undefined) return;
-    stand.wants = 'element';
+    this.followSlots();
+    const called = this.stands.filter((one) => one.slot === slot);
+    // A coordinator with other slot prefixes names another slot.
+    for (const stand of called.length > 0 ? called : this.stands) stand.wants = 'element';
     this.go();
   }
 
@@ -172,6 +179,7 @@ export class BlockedClient {
    */
   missesPlace(forgetful: PeerId = NOBODY): boolean {
     const { firstLive } = this.host.topology();
+    this.followSlots();
     for (const stand of this.stands) {
       const coordinator = stand.visited ?? stand.coordinator;
       if (coordinator === forgetful || coordinator !== firstLive[stand.slot]) stand.wants ??= 'place';
@@ -203,6 +211,15 @@ export class BlockedClient {
   }
 
   private readonly resume = (): void => this.go();
+
+  /** Prefixes change only while all slots have one coordinator, so the client keeps its turn. */
+  private followSlots(): void {
+    const { slots } = this.command;
+    if (slots === this.slots || this.isVisiting) return;
+    const { ticket, coordinator } = this.stands.find((stand) => stand.ticket > 0) ?? this.stands[0];
+    this.slots = slots;
+    this.stands = slots.map((slot) => ({ slot, wants: 'element', ticket, coordinator }));
+  }
 
   private visit(stand: Stand): void {
     const { slot, ticket, wants } = stand;

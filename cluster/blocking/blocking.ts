@@ -143,6 +143,12 @@ export class Blocking implements NodePart {
     this.clients.forgottenBy(peer);
   }
 
+  /** A peer that had the new slot prefixes first may have been queued for only some of its keys. */
+  ringChanged({ ring, peers }: Topology, before: Topology): void {
+    if (ring.prefixes?.version !== before.ring.prefixes?.version)
+      for (const peer of peers) this.untold.add(peer);
+  }
+
   skippedTick(): void {
     this.clients.poll();
   }

@@ -125,7 +125,7 @@ class Queue {
 
   constructor(
     readonly name: string,
-    readonly slot: number,
+    public slot: number,
   ) {}
 
   /** Adds the place, instead of `before` if the client has one already. */
@@ -221,8 +221,13 @@ export class WaitQueues implements BlockedOnKeys {
     if (queue === undefined) {
       queue = new Queue(name, key.slot);
       this.queues.set(name, queue);
-      this.slots.set(key.slot, (this.slots.get(key.slot) ?? 0) + 1);
+      this.countIn(key.slot, 1);
       if (this.queues.size === 1) this.host.watch(true);
+    } else if (queue.slot !== key.slot) {
+      // The slot prefixes have changed.
+      this.countIn(queue.slot, -1);
+      this.countIn(key.slot, 1);
+      queue.slot = key.slot;
     }
     this.latePeers.delete(waiter.peer);
     const before = queue.places.get(nameOfWaiter(waiter));
@@ -470,10 +475,14 @@ export class WaitQueues implements BlockedOnKeys {
     this.leftListeners.clear();
     if (queue.places.size > 0) return this.plan(queue);
     this.queues.delete(queue.name);
-    const others = this.slots.get(queue.slot)! - 1;
-    if (others > 0) this.slots.set(queue.slot, others);
-    else this.slots.delete(queue.slot);
+    this.countIn(queue.slot, -1);
     if (this.queues.size === 0) this.host.watch(false);
+  }
+
+  private countIn(slot: number, change: 1 | -1): void {
+    const queues = (this.slots.get(slot) ?? 0) + change;
+    if (queues > 0) this.slots.set(slot, queues);
+    else this.slots.delete(slot);
   }
 
   private nextTicket(): number {

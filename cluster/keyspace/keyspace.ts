@@ -14,6 +14,7 @@ import { MajorityWalks, type MajorityWorld } from './majority-walks.js';
 import { ClusterMoments } from './moments/cluster-moments.js';
 import { walksAtOneMoment } from './moments/moment-walks.js';
 import { AT_MOMENT, CHECK, ShareWatches } from './moments/share-watches.js';
+import { listsAcrossRehash, scansAcrossRehash } from './rehashed-walks.js';
 import { ReplicaWalks } from './replica-walks.js';
 import { ShareWalks } from './share-walks.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
@@ -40,11 +41,13 @@ interface KeyspaceParts {
 /** Scans and counts the keys of the whole cluster from any node, and answers the walks of other nodes. */
 export class ClusterKeyspace implements NodePart {
   readonly rests = true;
-  readonly ofReplicas: ReplicaWalks;
+  readonly ofReplicas: Walks;
+  private readonly replicas: ReplicaWalks;
   readonly moments: ClusterMoments;
   private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
   private readonly store: RecordStore;
+  private readonly clock: NodeContext['clock'];
   private readonly world: Omit<LeaderWalksWorld, 'withoutLeader'> & MajorityWorld;
 
   constructor(
@@ -63,7 +66,7 @@ export class ClusterKeyspace implements NodePart {
     const own = { store, counts, local, clock, topology };
     const newName = (): string => leaderReads.jobs.newName();
     const watches = new ShareWatches({ ...own, registers, sender, newName });
-    const shares = new ShareWalks({ ...own, watches, holds: node.coordinator.holds });
+    const shares = new ShareWalks({ ...own, watches, version: this.version, holds: node.coordinator.holds });
     const dispatch = (job: ReadJob): void => {
       if (job.request.startsWith(AT_MOMENT)) watches.begin(job, dispatch);
       else if (job.request.startsWith(CHECK)) watches.check(job);
@@ -73,8 +76,11 @@ export class ClusterKeyspace implements NodePart {
     leaderReads.jobs.dispatch = dispatch;
     this.parts = parts;
     this.store = store;
+    this.clock = clock;
     this.stale = new StaleReplicas(() => parts.gossip);
-    this.ofReplicas = new ReplicaWalks(node, local, this.stale, context);
+    this.replicas = new ReplicaWalks(node, local, this.stale, context);
+    const waiting = { clock, version: this.version, mayEndEmpty: false, isWanted: () => true };
+    this.ofReplicas = scansAcrossRehash(listsAcrossRehash(this.replicas, waiting), waiting);
     const reads: MajorityWorld['reads'] = () => node.coordinator.reads;
     this.world = { node, store, local, registers, leaderReads, reads, topology, clock, random };
     this.moments = new ClusterMoments({ store, leaderReads, reads, topology, clock, sender, shardingChange });
@@ -82,6 +88,15 @@ export class ClusterKeyspace implements NodePart {
 
   /** Use these only if the cluster `hasLeaderWalks`. */
   ofLeaders(walker: Walker): Walks {
+    const { isEnclosed, isWanted } = walker;
+    const waiting = { clock: this.clock, version: this.version, mayEndEmpty: !isEnclosed, isWanted };
+    return scansAcrossRehash(this.leaderWalks(walker), waiting);
+  }
+
+  private readonly version = (): number | undefined =>
+    this.store.slots.isRehashing ? undefined : (this.node.topology.ring.prefixes?.version ?? 0);
+
+  private leaderWalks(walker: Walker): Walks {
     if (!this.node.topology.alone) {
       const inCluster = { ...this.world, withoutLeader: new MajorityWalks(this.world, walker.now) };
       return walker.mayHoldWriters
@@ -90,14 +105,14 @@ export class ClusterKeyspace implements NodePart {
     }
     const { guard } = this.store;
     // The walk of a single node's own rows tells what is wrong with its disk.
-    const world = { ...this.world, withoutLeader: this.ofReplicas };
+    const world = { ...this.world, withoutLeader: this.replicas };
     const isWanted = (): boolean => !guard.isRefused && walker.isWanted();
     return guardedWalks(new LeaderWalks(world, { ...walker, isWanted }), guard);
   }
 
   answer(kind: number, payload: string, reply: (answer: string) => void): void {
     if (kind === Query.MajorityPage) return new MajorityWalks(this.world).answer(payload, reply);
-    const run = (): void => this.ofReplicas.answer(kind, payload, reply);
+    const run = (): void => this.replicas.answer(kind, payload, reply);
     // A follower's rows lack an acknowledged write until it learns that the proposal was chosen.
     if (this.node.ready && (kind === Query.Scan || kind === Query.Size))
       this.parts.registers.whenCurrent(run);

@@ -8,6 +8,7 @@ import { parse, parseFound } from './keyspace-questions.js';
 import type { ScanFilter } from './listed-scan.js';
 import type { MomentTry } from './moments/moment-try.js';
 import { pickKey } from './random-key.js';
+import { REHASHING } from './rehashed-walks.js';
 import { type ShareQuestion, STUCK, UNREADABLE } from './share-walks.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
 import type { KeyList, ListFilter, Walks } from './walks.js';
@@ -73,9 +74,10 @@ export class LeaderWalks implements Walks {
 
   scan(db: number, cursor: number, count: number, done: Scanned, filter: ScanFilter = {}): void {
     const isBehindParts = this.walker.mayHoldWriters && hasTransactions(this.world.node.topology);
+    const { type, texts, prefixesVersion } = filter;
     const scanRun = (from: number, end: number, left: number, scanned: Scanned): void =>
       this.scanRun(
-        { walk: 'scan', db, from, end, count: left, type: filter.type, texts: filter.texts, isBehindParts },
+        { walk: 'scan', db, from, end, count: left, type, texts, isBehindParts, prefixesVersion },
         scanned,
       );
     scanRuns(filter.slots ?? SlotRanges.ALL.marks, cursor, count, scanRun, done, (slot) =>
@@ -227,6 +229,7 @@ export class LeaderWalks implements Walks {
       },
       done: (failure, result) => {
         if (ends.isOver?.()) end(() => ends.done(null));
+        else if (result === REHASHING) end(() => ends.done(REHASHING));
         else if (result === STUCK) end(() => ends.done(PART_STUCK));
         else if (result === UNREADABLE || (failure !== null && isDiskless())) instead(ends.withoutLeader);
         else end(() => ends.done(failure ?? (part.take([result].flat().join('')) ? null : TOO_LONG)));

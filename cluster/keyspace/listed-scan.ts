@@ -9,6 +9,8 @@ export interface ScanFilter {
   readonly texts?: readonly string[];
   /** By slot, 1 if the scan covers it. The default is all slots. */
   readonly slots?: Uint8Array | undefined;
+  /** If set, a leader's scan fails with `REHASHING` unless its rows are placed by these slot prefixes. */
+  readonly prefixesVersion?: number | undefined;
 }
 
 /** Asks for about `count` keys, from the cursor `from` to before the slot `end`. */

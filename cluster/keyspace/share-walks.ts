@@ -12,6 +12,7 @@ import { foundText } from './keyspace-questions.js';
 import { containsAll } from './listed-scan.js';
 import type { LocalKeyspace } from './local-keyspace.js';
 import type { ShareWatches } from './moments/share-watches.js';
+import { REHASHING } from './rehashed-walks.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
 import { KEYS_PER_SCAN } from './walks.js';
 
@@ -27,6 +28,8 @@ export interface ShareQuestion {
   readonly texts?: readonly string[] | undefined;
   /** True if a scan must wait for the queued parts of transactions, which other clients may have seen. */
   readonly isBehindParts?: boolean | undefined;
+  /** See `ScanFilter`. */
+  readonly prefixesVersion?: number | undefined;
   /** See `Walker`. */
   readonly isEnclosed?: boolean;
   readonly now?: number | undefined;
@@ -43,6 +46,8 @@ interface ShareWorld {
   readonly local: LocalKeyspace;
   readonly clock: Pick<Clock, 'now' | 'defer'>;
   topology(): Topology;
+  /** See `RehashedWalksWorld`. */
+  version(): number | undefined;
   readonly holds: Pick<Holds, 'current'>;
   readonly watches: Pick<ShareWatches, 'behindParts'>;
 }
@@ -93,9 +98,12 @@ export class ShareWalks {
   }
 
   private scan(walk: Walk): void {
-    const { from = 0, end = SLOTS, count = 1 } = walk;
+    const { from = 0, end = SLOTS, count = 1, prefixesVersion } = walk;
+    const isInOrder = (): boolean =>
+      prefixesVersion === undefined || this.world.version() === prefixesVersion;
+    if (!isInOrder()) return walk.job.done(REHASHING);
     this.scanRun(walk, from, end, count, (failure, next, keys) =>
-      this.end(walk, failure === null ? foundText(next, keys) : UNREADABLE),
+      this.end(walk, failure !== null ? UNREADABLE : isInOrder() ? foundText(next, keys) : REHASHING),
     );
   }
 

@@ -27,7 +27,8 @@ export interface KeyListPart {
 export interface Walks {
   /**
    * Finds about `count` keys from `cursor` on. Cursors are non-negative safe integers: 0 begins a scan, and a
-   * `next` of 0 ends it. A scan returns every key that existed throughout, and none twice.
+   * `next` of 0 ends it. A scan returns every key that existed throughout, and none twice unless the slot
+   * prefixes change.
    */
   scan(db: number, cursor: number, count: number, done: Scanned, filter?: ScanFilter): void;
   /** Finds all keys. */

@@ -43,6 +43,10 @@ export interface Greeting {
    * differ between nodes.
    */
   readonly hasReplicas?: boolean;
+  /** True if the sender's ring stores the slot prefixes. The setting is then ignored in the same way. */
+  readonly hasPrefixes?: boolean;
+  /** The version of the ring's prefixes that the sender uses, and whether it still moves rows for them. */
+  readonly rehash?: { readonly version: number; readonly isRunning: boolean } | undefined;
   /**
    * The sorted bus addresses of the founders that the sender knows. Once it has a ring, they are those of the
    * ring's members, and the list may be cut short.

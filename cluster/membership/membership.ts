@@ -70,9 +70,10 @@ export class Membership {
   private readonly isNew: boolean;
   /** True until this node first serves from this disk. */
   isUnused: boolean;
-  /** This and the next seven fields are copied into this node's `Greeting`, which explains them. */
+  /** This and the next eight fields are copied into this node's `Greeting`, which explains them. */
   preferred = false;
   lacks: Greeting['lacks'];
+  rehash: Greeting['rehash'];
   tables: Greeting['tables'];
   isFollowed = false;
   awaitsMirrors = false;
@@ -286,6 +287,8 @@ export class Membership {
       ...(this.line === NO_LINE ? {} : { line: this.line }),
       ...(this.priority !== DEFAULT_PRIORITY && { priority: this.priority }),
       ...(this.ringNow?.replicas && { hasReplicas: true }),
+      ...(this.ringNow?.prefixes && { hasPrefixes: true }),
+      ...(this.rehash && { rehash: this.rehash }),
       epoch: this.ringNow?.epoch ?? 0,
       cluster: this.clusterName,
       levels: { current: this.clusterLevel, supported: this.supportedLevel },
@@ -364,10 +367,13 @@ export class Membership {
    */
   objection(greeting: Greeting): string | null {
     const own = this.own();
-    const isOverruled = greeting.hasReplicas === true || this.ringNow?.replicas !== undefined;
+    const isOverruled: Record<string, boolean> = {
+      replicas: greeting.hasReplicas === true || this.ringNow?.replicas !== undefined,
+      'slot-prefixes': greeting.hasPrefixes === true || this.ringNow?.prefixes !== undefined,
+    };
     for (const [name, value] of Object.entries(own.shared)) {
       const theirs = greeting.shared[name];
-      if (theirs !== value && !(name === 'replicas' && isOverruled))
+      if (theirs !== value && !isOverruled[name])
         return `setting ${name} must be the same on all nodes: it is ${value} here and ${theirs ?? 'not set'} there`;
     }
     if (this.clusterName === '' || greeting.cluster === '' || this.clusterName === greeting.cluster)

@@ -8,18 +8,16 @@ import { type VotedFact, WriteAheadFacts } from '../facts/index.js';
 import { Flushing, type KeptMarks } from '../flush/index.js';
 import { FollowTraffic } from '../handover/index.js';
 import {
-  AntiEntropy,
+  type AntiEntropy,
   type AskOthers,
   DamagedRecords,
   type ExpiryCollector,
   FieldSweeper,
   Filling,
   Handoff,
-  LatencyLimit,
-  StreamPace,
+  type StreamPace,
   type Sweeper,
   SweepWrites,
-  servedBy,
   type TombstoneCollector,
 } from '../healing/index.js';
 import { ClusterKeyspace, Loads } from '../keyspace/index.js';
@@ -59,8 +57,10 @@ import { LargeTurns, TURN_QUERY } from './large-turns.js';
 import { LocalStore } from './local-store.js';
 import { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
+import type { PrefixChange } from './prefix-change.js';
 import { answerQuery } from './queries.js';
 import { makeLeaderReads, ReadParts } from './read-parts.js';
+import { addPace, makeRepair } from './repair-parts.js';
 import { ownMembership, RingParts } from './ring-parts.js';
 import { writeFacts } from './saved-facts.js';
 import { TableParts } from './table-parts.js';
@@ -110,6 +110,7 @@ export class Assembly {
   readonly snapshots: Snapshots;
   readonly ring: RingRegister;
   readonly control: RingControl;
+  readonly prefixChange: PrefixChange;
   readonly crossSlotUses: CrossSlotUses;
   readonly autoSharding: AutoSharding;
   readonly joining: RingJoining;
@@ -130,6 +131,7 @@ export class Assembly {
       isWatched: (key) => this.node.watched.has(key),
       isAlone: () => this.node.ready && this.node.topology.alone && this.registers.held.size === 0,
       isOnlyReplica: (slot) => this.isOnlyReplica(slot),
+      rehashed: () => this.prefixChange.ended(),
     });
     const { store, counts } = this.records;
     this.store = store;
@@ -142,14 +144,14 @@ export class Assembly {
     this.damaged = this.makeDamaged();
     this.hints = new HintStore(store, settings.maxHintsBytes);
     this.handoff = this.makeHandoff();
-    const membership = ownMembership(inputs, this.records.folderGenerations);
-    this.node = this.makeNode(membership);
+    this.node = this.makeNode(ownMembership(inputs, this.records.folderGenerations));
 
     // This part comes first, so that it is the first to send on a new link.
     this.writeAhead = this.add(new WriteAheadFacts(this.node, store));
     this.add(new ProgressReports(this.context, inputs.vitals, settings, this.node.members));
     this.add(new CopySource(this.context));
-    const ring = new RingParts(inputs, this.context, this.node, membership, () => this.gossip);
+    const ring = new RingParts(inputs, this.context, this.node, this.records.rehash, () => this.gossip);
+    this.prefixChange = this.add(ring.prefixChange);
     this.ring = this.add(ring.register);
     this.control = ring.control;
     this.crossSlotUses = this.add(ring.uses);
@@ -164,7 +166,7 @@ export class Assembly {
     this.add(this.handoff);
     this.voteRecovery = this.add(this.makeVoteRecovery());
     this.filling = this.add(this.makeFilling());
-    this.availability = this.add(new Availability(this.context, this, membership, settings));
+    this.availability = this.add(new Availability(this.context, this, this.node.membership, settings));
     this.names = new SerialNames(
       this.records.writers.index(serialWriterId(inputs.nodeId, inputs.startNumber)),
       () => this.records.writers.index(serialWriterId(randomId(random), 0)),
@@ -182,11 +184,9 @@ export class Assembly {
     this.tombstoneCollector = this.forgetting.collector;
     this.expiryCollector = this.forgetting.expiries;
     this.add(this.damaged);
-    const tick = (): void =>
-      this.records.tick(clock.elapsed(), this.sweeper.flushes.isNearlyDone, this.damaged.open === 0);
-    this.add({ tick, skippedTick: tick, needsTicks: () => this.records.scrub.isDue });
-    this.pace = this.add(this.makePace());
-    this.repair = this.add(this.makeRepair());
+    this.add(this.makeUpkeep());
+    this.pace = addPace(inputs, this.context, this);
+    this.repair = this.add(makeRepair(inputs, this.context, this));
     this.transactions = new Transactions(this.context, this.node);
     this.shardingChange = this.add(this.makeShardingChange());
     this.node.objection = () => this.shardingChange.refusal;
@@ -212,6 +212,13 @@ export class Assembly {
   private add<Part extends NodePart>(part: Part): Part {
     this.node.addPart(part);
     return part;
+  }
+
+  private makeUpkeep(): NodePart {
+    const { records, sweeper, damaged, context } = this;
+    const tick = (): void =>
+      records.tick(context.clock.elapsed(), sweeper.flushes.isNearlyDone, damaged.open === 0);
+    return { tick, skippedTick: tick, needsTicks: () => records.scrub.isDue };
   }
 
   private makeChanges(): ChangeFeed {
@@ -397,30 +404,6 @@ export class Assembly {
     });
   }
 
-  private makePace(): StreamPace {
-    return new StreamPace({
-      settings: this.inputs.settings,
-      limit: this.add(new LatencyLimit(this.context, this.node.latency, this.node.coordinator.counters)),
-      served: () => servedBy(this.node.coordinator, this.node.replica) + this.registers.held.taken,
-      busy: this.inputs.busy,
-    });
-  }
-
-  private makeRepair(): AntiEntropy {
-    const { repairInterval } = this.inputs.settings;
-    const { topology } = this.context;
-    return new AntiEntropy(this.context, this.records.summaries, this.records.hlc, {
-      ready: () => this.records.recounter.known && !this.isProvisional,
-      exact: () => this.records.isUnharmed,
-      hasFlushedValues: (db, slot) => this.sweeper.flushes.hasRemains(db, slot),
-      handedOver: (peer) => this.hints.countOf(topology().members[peer].name) === 0,
-      interval: repairInterval,
-      throttle: this.pace.repairs,
-      pace: this.pace,
-      complete: (peer, entry, done, pace) => this.node.replica.bases.ask(peer, entry, done, pace),
-    });
-  }
-
   private makeShardingChange(): ShardingChange {
     const { node, gossip, registers, voteRecovery, driver, context, transactions } = this;
     return new ShardingChange({
@@ -429,7 +412,11 @@ export class Assembly {
       isBusy: () =>
         node.forwarder.underWay + node.coordinator.writing + transactions.sender.underWay > 0 ||
         node.forwarder.holdsAny,
-      isSettled: () => registers.held.size === 0 && voteRecovery.complete && !transactions.recovery.hasParts,
+      isSettled: () =>
+        registers.held.size === 0 &&
+        voteRecovery.complete &&
+        !transactions.recovery.hasParts &&
+        !this.records.rehash.isRunning,
       epochOf: (peer) => gossip.factsOf(peer)?.ring?.epoch ?? 0,
       isVetoed: () => this.autoSharding.vetoes,
       takeBack: () => this.control.rollback(() => {}),

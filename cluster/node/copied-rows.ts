@@ -12,7 +12,7 @@ import { COPY_ROW } from '../table-copy/index.js';
 const DATA_KINDS = Buffer.from('degitx\xff', 'latin1');
 /** The metadata that describes the records. A name that ends with a space is a prefix. */
 const DATA_NAMES: readonly string[] = [
-  ...['counts', 'trees', 'keys', 'newest', 'summary '],
+  ...['counts', 'trees', 'keys', 'newest', 'summary ', 'slot prefixes'],
   ...['flush-marks', 'flushing', 'flushed slots', 'derived', 'fork ', 'scrub', 'swept at', 'abandoned clock'],
 ];
 const [META] = metaKey('');

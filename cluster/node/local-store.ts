@@ -4,6 +4,7 @@ import {
   LiveCounts,
   Quarantine,
   Recounter,
+  Rehash,
   Scrub,
   SlotTrees,
   Summaries,
@@ -13,6 +14,7 @@ import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/re
 import { type KeyRecord, SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
 import { FolderGenerations, randomId } from '../membership/index.js';
+import { setSlotPrefixes, slotsBy } from '../ring/index.js';
 import {
   digestA,
   digestB,
@@ -36,6 +38,7 @@ interface StoreEvents {
   readonly isOnlyReplica: (slot: number) => boolean;
   readonly hasFoundDamage: () => boolean;
   readonly isWatched: (key: string) => boolean;
+  readonly rehashed: () => void;
 }
 
 /**
@@ -54,6 +57,7 @@ export class LocalStore {
   readonly hlc: HybridClock;
   readonly siblings: SiblingWatch;
   readonly store: RecordStore;
+  readonly rehash: Rehash;
   readonly quarantine: Quarantine;
   readonly recounter: Recounter;
   private readonly summaryLog: SummaryLog;
@@ -105,6 +109,7 @@ export class LocalStore {
       expires: events.expires,
       markRows: inputs.markRows,
     });
+    this.rehash = this.makeRehash();
     this.folderGenerations = new FolderGenerations(nodeId, this.store, clock, saved.folderGenerations);
     this.quarantine = new Quarantine(this.store, settings.maxQuarantineBytes);
     this.quarantine.start();
@@ -123,6 +128,21 @@ export class LocalStore {
       this.isUnharmed ? this.recounter.slotsOf(db) : undefined,
     );
     turn.addStage('disk', () => this.store.flush());
+  }
+
+  private makeRehash(): Rehash {
+    const { saved, settings, log } = this.inputs;
+    const failed = (error: Error): void =>
+      log.warn(
+        { err: error },
+        'keys could not be moved to their new slots because the disk failed; retrying by itself: check the disk if this repeats',
+      );
+    const world = { store: this.store, ruleOf: slotsBy, ended: this.events.rehashed, failed };
+    const rehash = new Rehash(world, saved.placedBy ?? [settings.slotPrefixes]);
+    // Later the setting may differ, and so may that of a node which copies these files.
+    if (saved.placedBy === undefined) rehash.save();
+    setSlotPrefixes(rehash.prefixes);
+    return rehash;
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { Rehash } from '../../storage/indexes/index.js';
 import { SEARCH_INDEXES, USERS, VotedFact } from '../facts/index.js';
 import { type FolderGenerations, type GossipPart, Membership } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
@@ -14,6 +15,7 @@ import {
 import { inModeAlone, toldSharding } from '../ring/index.js';
 import type { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
+import { PrefixChange } from './prefix-change.js';
 
 /**
  * Builds this node's membership state: the identity in its greetings, its seeds, and the ring that it starts
@@ -58,6 +60,7 @@ export function ownMembership(inputs: NodeInputs, generations: FolderGenerations
 
 /** Builds the parts that decide ring changes and drive them to completion. */
 export class RingParts {
+  readonly prefixChange: PrefixChange;
   readonly register: RingRegister;
   readonly control: RingControl;
   readonly uses: CrossSlotUses;
@@ -72,11 +75,19 @@ export class RingParts {
     { nodeId, startNumber, firstRequest, saved, settings, replaces }: NodeInputs,
     context: NodeContext,
     node: Node,
-    membership: Membership,
+    rehash: Rehash,
     gossip: () => GossipPart,
   ) {
-    const { members } = node;
+    const { members, membership } = node;
     const { replicas, vnodes, writeQuorum } = settings;
+    const prefixChange = new PrefixChange({
+      ...context,
+      rehash,
+      membership,
+      members,
+      founded: settings.slotPrefixes,
+    });
+    this.prefixChange = prefixChange;
     this.register = new RingRegister({
       ...context,
       host: members,
@@ -89,6 +100,7 @@ export class RingParts {
     this.control = new RingControl({
       register: this.register,
       shape: { replicas, vnodes },
+      rehashing: () => ({ isPending: prefixChange.pending.length > 0, moved: prefixChange.moved }),
       hasIndexes: () => this.searchIndexes.text !== '',
       ring: () => members.ring,
       topology: context.topology,

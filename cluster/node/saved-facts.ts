@@ -1,5 +1,12 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
-import { COUNTS_ROW, readSummaryLog, type SavedSummaries, SCRUB_ROW } from '../../storage/indexes/index.js';
+import {
+  COUNTS_ROW,
+  PREFIXES_ROW,
+  readPrefixes,
+  readSummaryLog,
+  type SavedSummaries,
+  SCRUB_ROW,
+} from '../../storage/indexes/index.js';
 import {
   checked,
   DamagedRow,
@@ -73,6 +80,8 @@ export interface SavedFacts {
   readonly flushing: readonly number[];
   readonly flushedSlots: readonly FlushedSlots[];
   readonly ring: SavedRing | undefined;
+  /** The slot prefixes by which the rows are placed (`Rehash`). Older releases did not save them. */
+  readonly placedBy?: readonly string[] | undefined;
   /** The node's votes on the next ring, or undefined if the disk has no record of votes. */
   readonly ringVotes: Votes | undefined;
   /**
@@ -130,6 +139,7 @@ export function readFacts(
     SLEW_ROW,
     SWEPT_ROW,
     FLUSHED_SLOTS_ROW,
+    PREFIXES_ROW,
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
@@ -137,7 +147,7 @@ export function readFacts(
       values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, stored, keys, uses, slew, swept] =
       own;
-    const flushedSlots = own.at(-1);
+    const [flushedSlots, prefixes] = own.slice(-2);
     const folderGenerations =
       generationsRow && (parseJsonRow(generationsRow) as SavedGenerations | undefined);
     readRegisters(engine, (failed, registers) => {
@@ -177,6 +187,7 @@ export function readFacts(
           flushing: (flushing && (parseJsonRow(flushing) as number[] | undefined)) ?? [],
           flushedSlots: (flushedSlots && (parseJsonRow(flushedSlots) as FlushedSlots[] | undefined)) ?? [],
           ring: members && readRing(members),
+          placedBy: prefixes && readPrefixes(prefixes),
           ringVotes: readVotes(votes),
           starts: starts && (parseJsonRow(starts) as SavedStarts | undefined),
           folderGenerations,

@@ -7,7 +7,7 @@ export { forgetMemory } from './forget-votes.js';
 export { MigrationTasks } from './migration-tasks.js';
 export { NO_VOTES_YET, RING_VOTES_ROW, readVotes, type Votes } from './ring-acceptor.js';
 export { WAIT } from './ring-changes.js';
-export { QUORUMS_UNTOLD, RingControl, type RingControlDone } from './ring-control.js';
+export { KEYS_MOVING, QUORUMS_UNTOLD, RingControl, type RingControlDone } from './ring-control.js';
 export { RingDriver } from './ring-driver.js';
 export { RingJoining } from './ring-joining.js';
 export { type RingFigures, RingMeter } from './ring-meter.js';

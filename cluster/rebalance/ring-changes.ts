@@ -106,6 +106,16 @@ export function nextRingForReplicas(ring: RingState, replicas: number, founded: 
   return next === null ? WAIT : dealt(next, replicas);
 }
 
+/** Computes the ring that has these slot prefixes. `founded` is the setting, which applies until then. */
+export function nextRingForPrefixes(ring: RingState, patterns: string, founded: string): Outcome {
+  const { phase, unsharded, current, prefixes } = ring;
+  if (patterns === (prefixes?.patterns ?? founded)) return null;
+  if (phase !== 'stable') return WAIT;
+  if (!unsharded && current.length > 1)
+    return 'the slot prefixes can change only while every node has all keys: shrink the cluster to as many members as replicas, and run ringkv unshard';
+  return { ...ring, epoch: ring.epoch + 1, prefixes: { patterns, version: (prefixes?.version ?? 0) + 1 } };
+}
+
 /** Computes the ring that rolls back the change in progress. */
 export function undone(ring: RingState): Outcome {
   if (ring.phase === 'stable') return 'no change of the ring is under way';

@@ -10,12 +10,14 @@ import {
   type RingShape,
   type RingState,
   replicasToBe,
+  slotPrefixes,
   type Topology,
 } from '../ring/index.js';
 import { findMember } from './find-member.js';
 import {
   nextRingFor,
   nextRingForMode,
+  nextRingForPrefixes,
   nextRingForReplicas,
   nextRingForShards,
   undone,
@@ -34,6 +36,11 @@ const NOBODY = 'no member of the ring has this id or address: see KV.RING for th
 
 export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in time: try again';
 
+export const KEYS_MOVING =
+  'keys are still moving to the slots of the new prefixes: wait until ringkv prefixes shows that they have ended';
+
+const UPGRADE_FOR_PREFIXES = 'the slot prefixes can change once all members run release 0.39 or later';
+
 const BY_SETTING =
   'a single node cannot change its sharding while it runs: change the setting sharding, and restart the node';
 
@@ -41,6 +48,14 @@ const DYNAMO_HAS_NO_SEARCH =
   'the cluster has search indexes, and Dynamo mode cannot search: use shards, or see FT._LIST and FT.DROPINDEX';
 const UPGRADE_FOR_SEARCH =
   'the cluster has search indexes, which work with shards once all members run release 0.39 or later';
+
+/** The progress of a change of the slot prefixes. */
+export interface Rehashing {
+  /** Whether a live member still moves rows. */
+  readonly isPending: boolean;
+  /** The rows that this node's walk has moved. */
+  readonly moved: number;
+}
 
 export interface RingControlWorld {
   readonly register: RingRegister;
@@ -57,6 +72,7 @@ export interface RingControlWorld {
   /** The ring parameters from the settings. The ring itself can override the number of replicas. */
   readonly shape: RingShape;
   readonly hasIndexes?: () => boolean;
+  readonly rehashing?: () => Rehashing;
 }
 
 /**
@@ -69,6 +85,10 @@ export class RingControl {
 
   ring(): RingState | undefined {
     return this.world.ring();
+  }
+
+  get rehashing(): Rehashing {
+    return this.world.rehashing?.() ?? { isPending: false, moved: 0 };
   }
 
   /** The reason why not even an operator may give the cluster shards, or finish the switch under way. */
@@ -166,9 +186,9 @@ export class RingControl {
     register.change(
       (ring) => {
         const next = nextOf(ring);
-        return next === null || typeof next === 'string'
-          ? next
-          : (this.indexObjection(next) ?? this.absentMemberError('changing the sharding') ?? next);
+        if (next === null || typeof next === 'string') return next;
+        if (this.rehashing.isPending) return KEYS_MOVING;
+        return this.indexObjection(next) ?? this.absentMemberError('changing the sharding') ?? next;
       },
       (failure) => done(failure, failure === null && topology().alone ? BY_SETTING : null),
     );
@@ -197,6 +217,19 @@ export class RingControl {
         );
       },
       (failure) => done(failure, failure === null ? this.note() : null),
+    );
+  }
+
+  /** Puts these slot prefixes in force. A member that is down moves its rows when it returns. */
+  setPrefixes(patterns: string, done: RingControlDone): void {
+    const { register, topology } = this.world;
+    register.change(
+      (ring) => {
+        const next = nextRingForPrefixes(ring, patterns, slotPrefixes());
+        if (next === null || typeof next === 'string') return next;
+        return topology().clusterLevel < ClusterLevel.RingPrefixes ? UPGRADE_FOR_PREFIXES : next;
+      },
+      (failure) => done(failure, null),
     );
   }
 

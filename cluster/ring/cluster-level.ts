@@ -45,6 +45,8 @@ export const ClusterLevel = {
   Transactions: 28,
   /** From this level, a cluster with shards may have search indexes (`server/services/search/shares`). */
   SearchShares: 29,
+  /** From this level, the ring may have slot prefixes (`RingState.prefixes`). */
+  RingPrefixes: 29,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

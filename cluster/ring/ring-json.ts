@@ -1,4 +1,12 @@
-import { MAX_REPLICAS, modeOf, type Phase, promisesOf, type RingState, tablesOf } from './ring-state.js';
+import {
+  MAX_REPLICAS,
+  modeOf,
+  type Phase,
+  prefixesOf,
+  promisesOf,
+  type RingState,
+  tablesOf,
+} from './ring-state.js';
 import { isWeight } from './ring-tokens.js';
 import { isShardCount, type ShardTable } from './shard-table.js';
 import type { Member } from './topology.js';
@@ -39,6 +47,7 @@ export function ringOf(value: unknown): RingState | undefined {
     regrouping,
     serialWrites,
     replicas,
+    prefixes,
   } = value as Partial<RingState>;
   if (!Number.isSafeInteger(epoch) || epoch! < 1 || epoch! > 0xffffffff) return undefined;
   if (phase === undefined || !PHASES.includes(phase) || !areMembers(current)) return undefined;
@@ -50,6 +59,8 @@ export function ringOf(value: unknown): RingState | undefined {
   if ([unsharded, regrouping, serialWrites].some((flag) => flag !== undefined && flag !== true))
     return undefined;
   if (replicas !== undefined && !areSides(replicas, phase)) return undefined;
+  if (prefixes !== undefined && (typeof prefixes?.patterns !== 'string' || !(prefixes.version >= 1)))
+    return undefined;
   const ring = { ...value, epoch: epoch!, phase, current, other: other!, gone: lost };
   return hasValidShards(ring) ? canonical(ring) : undefined;
 }
@@ -111,6 +122,7 @@ function canonical(ring: RingState): RingState {
     ...(shardsToBe && { shardsToBe }),
     ...tablesOf(ring.table, ring.otherTable),
     ...(replicas && { replicas }),
+    ...prefixesOf(ring),
   };
 }
 

@@ -64,6 +64,15 @@ export interface RingState {
    * field is missing, N has never changed and is the founders' setting, which all nodes share.
    */
   readonly replicas?: Sides;
+  /** The slot prefixes. If the field is missing, they have never changed and are the founders' setting. */
+  readonly prefixes?: RingPrefixes;
+}
+
+export interface RingPrefixes {
+  /** As the setting `slot-prefixes` writes them, with one character for each byte. */
+  readonly patterns: string;
+  /** It rises by one with each change. */
+  readonly version: number;
 }
 
 type Sides = readonly [current: number, other: number];
@@ -113,6 +122,10 @@ export function promisesOf({ serialWrites, shards }: RingState): Pick<RingState,
   return { ...(serialWrites && { serialWrites }), ...(shards && { shards }) };
 }
 
+export function prefixesOf({ prefixes }: RingState): Pick<RingState, 'prefixes'> {
+  return prefixes ? { prefixes: { patterns: prefixes.patterns, version: prefixes.version } } : {};
+}
+
 export function tablesOf(
   table?: ShardTable,
   otherTable?: ShardTable,
@@ -131,6 +144,7 @@ export function continuedBy(member: Member, ring: RingState): RingState {
   const next: RingState = {
     ...firstRing([member], unsharded),
     ...promisesOf(ring),
+    ...prefixesOf(ring),
     epoch: epoch + 1,
     ...(replicas && { replicas: [replicas[0], replicas[0]] }),
   };
@@ -170,7 +184,7 @@ export function advanced(ring: RingState): RingState | null {
   const epoch = ring.epoch + 1;
   if (phase === 'copying') return { ...ring, epoch, phase: 'joint' };
   if (phase === 'joint') return { ...ring, epoch, phase: 'sealed' };
-  const mode = modeAfter(ring);
+  const mode = { ...modeAfter(ring), ...prefixesOf(ring) };
   if (phase === 'sealed') {
     const swapped = replicas && { replicas: [replicas[1], replicas[0]] as const };
     return { epoch, phase: 'clearing', current: other!, other: current, gone: [], ...mode, ...swapped };

@@ -2,7 +2,7 @@ import { fnv1a } from '../../storage/values/writers.js';
 import { UNNAMED_CLUSTER_LEVEL } from './cluster-level.js';
 import { ringOf } from './ring-json.js';
 import type { RingShape } from './ring-replicas.js';
-import { everybody, firstRing, type RingState, withShards } from './ring-state.js';
+import { everybody, firstRing, prefixesOf, type RingState, withShards } from './ring-state.js';
 import { shardsFor } from './shard-table.js';
 import type { Sharding } from './shards.js';
 import type { Member } from './topology.js';
@@ -67,12 +67,12 @@ export function parseSavedRing(value: unknown): SavedRing | undefined {
  * Returns an error text if the node must not start with the settings `given`, or else null. Other
  * `slot-prefixes` would put keys into other slots, and with fewer `databases` keys would look flushed. Other
  * `replicas` or `vnodes` would assign slots to nodes that lack their data. Those two are not checked for a
- * single node, nor is `replicas` if the ring has its own number.
+ * single node. No setting is checked of which the ring has its own value.
  */
 export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape): string | null {
   const [prefixes, kept] = [given.slotPrefixes ?? '', shape?.slotPrefixes ?? ''];
-  // Even a single node stores records by slot, so the prefixes must never change.
-  if (prefixes !== kept) return fixed('slot-prefixes', `'${prefixes}'`, `'${kept}'`);
+  if (ring.prefixes === undefined && prefixes !== kept)
+    return `slot-prefixes is '${prefixes}', but the data was placed by slot-prefixes '${kept}': start with that value; ringkv prefixes changes it while an unsharded cluster runs`;
   if (shape === undefined) return null;
   const { replicas, vnodes, databases } = shape;
   if (given.databases < databases)
@@ -80,7 +80,8 @@ export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape):
   if (everybody(ring).length === 1) return null;
   if (ring.replicas === undefined && replicas !== given.replicas)
     return `replicas is ${given.replicas}, but the data was placed by replicas ${replicas}: start with ${replicas}; ringkv replicas changes the number while the cluster runs`;
-  return vnodes === given.vnodes ? null : fixed('vnodes', given.vnodes, vnodes);
+  if (vnodes === given.vnodes) return null;
+  return `vnodes is ${given.vnodes}, but the data was placed by vnodes ${vnodes}, which is fixed for the life of a cluster`;
 }
 
 /**
@@ -108,13 +109,14 @@ export function inModeAlone(saved: SavedRing, sharding: Sharding): SavedRing {
   if (phase !== 'stable' || current.length > 1) return saved;
   if (sharding === 'yes' && !unsharded) return saved;
   const isUnsharded = sharding === 'auto' || sharding === 'no';
-  const ring = { ...firstRing(current, isUnsharded), epoch, ...(replicas && { replicas }) };
+  const ring = {
+    ...firstRing(current, isUnsharded),
+    epoch,
+    ...(replicas && { replicas }),
+    ...prefixesOf(saved.ring),
+  };
   const hasShards = !isUnsharded && sharding !== 'dynamo';
   return { ...saved, ring: hasShards ? withShards(ring, shardsFor(current), 1) : ring };
-}
-
-function fixed(name: string, given: number | string, kept: number | string): string {
-  return `${name} is ${given}, but the data was placed by ${name} ${kept}, which is fixed for the life of a cluster`;
 }
 
 /**

@@ -37,6 +37,7 @@ type Patterns = readonly (readonly string[])[];
 
 const NO_PATTERNS: Patterns = [];
 let prefixes = NO_PATTERNS;
+let prefixesText = '';
 
 function parsed(patterns: string): Patterns {
   return patterns.split(' ').flatMap((pattern) => (pattern === '' ? [] : [pattern.split('*')]));
@@ -45,15 +46,16 @@ function parsed(patterns: string): Patterns {
 /**
  * Sets the patterns by which keys with a common prefix share a slot, for programs that do not use hash tags.
  * For example, `jobs:*:` puts all keys `jobs:mail:...` into one slot. The setting is global, because slots
- * are computed everywhere. It must be set before any data is read, and never changes for a data folder.
+ * are computed everywhere. It changes with the ring, so a slot that is kept may get outdated.
  */
 export function setSlotPrefixes(patterns: string): void {
   prefixes = parsed(patterns);
+  prefixesText = patterns;
 }
 
 /** Returns the prefixes that `slotOf` uses, as the setting writes them. */
 export function slotPrefixes(): string {
-  return prefixes.map((parts) => parts.join('*')).join(' ');
+  return prefixesText;
 }
 
 /** Returns what `slotOf` would be with these prefixes. */

@@ -1,8 +1,10 @@
 import type { Sample } from './placement.js';
+import type { RingState } from './ring-state.js';
 
 /** The parts of a `Topology` that are compared. */
 interface RingView {
   readonly epoch: number;
+  readonly ring: RingState;
   readonly shards: number;
   readonly shardWidth: number;
   readonly gone: ReadonlySet<number>;
@@ -11,11 +13,13 @@ interface RingView {
 }
 
 /**
- * Whether the sample is one of several shards, and has had the same replicas and coordinator since `before`.
- * The new ring has then let no other node coordinate its plain writes.
+ * Whether the sample has had the same replicas and coordinator since `before`, and is one of several shards
+ * unless only the slot prefixes have changed. The new ring has then let no other node coordinate its plain
+ * writes.
  */
 export function isUnchangedShard({ slot, count }: Sample, now: RingView, before: RingView): boolean {
-  if (now.shards <= 1 || now.shards !== before.shards) return false;
+  const hasNewPrefixes = now.ring.prefixes?.version !== before.ring.prefixes?.version;
+  if (now.shards < (hasNewPrefixes ? 1 : 2) || now.shards !== before.shards) return false;
   // In a skipped epoch the shard may have had another coordinator.
   if (now.epoch !== before.epoch + 1) return false;
   // A lost member's number may stand for another disk.

@@ -13,6 +13,7 @@ import type { SnapshotWorld } from './world.js';
 const SILENCE_MS = 30_000;
 /** Maximum number of open views on a node; further snapshots are refused. Each view takes a few megabytes. */
 const MAX_VIEWS = 32;
+const REHASHING = 'is moving keys to the slots of new prefixes';
 
 /**
  * A cluster-wide value that a backup contains, such as the users or the functions. `tell` sends it to a peer.
@@ -53,6 +54,8 @@ export class MemberViews {
     const view = this.views.get(question.name);
     if (view === undefined) return reply(NO_VIEW);
     view.heardMs = this.context.clock.elapsed();
+    // The views of several members are merged in the order of their rows.
+    if (question.ask === 'view' && this.context.store.slots.isRehashing) return reply(REHASHING);
     if (question.ask === 'view') return view.take(question.isEverybody, reply);
     if (question.ask === 'resume') return reply(view.resume());
     if (question.ask === 'read') return read(view.rows, question, reply);

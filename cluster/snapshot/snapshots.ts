@@ -5,7 +5,7 @@ import { randomId } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
 import { FlushMarks } from '../versions/index.js';
-import type { Ask, CutHost } from './cut.js';
+import { type Ask, CUT_AGAIN_MS, type CutHost } from './cut.js';
 import { KeyReader, type Moment } from './key-reader.js';
 import { NO_VIEW } from './member-view.js';
 import { MemberViews, type ToldFact } from './member-views.js';
@@ -79,6 +79,8 @@ export class Snapshots implements NodePart {
    * this returns.
    */
   open(done: (result: Snapshot | string) => void, acceptsMinority = false): void {
+    if (this.awaitsRehash)
+      return void this.context.clock.setTimer(CUT_AGAIN_MS, () => this.open(done, acceptsMinority));
     let moment: Omit<Moment, 'marks'>;
     const atMoment = (): void => {
       moment = { now: this.context.clock.now(), databases: this.databases() };
@@ -86,6 +88,13 @@ export class Snapshots implements NodePart {
     new SnapshotCut(this.cutHost, acceptsMinority, atMoment, (views) =>
       done(typeof views === 'string' ? views : this.snapshotOf(views, moment)),
     ).attempt();
+  }
+
+  /** A member that moves rows can take no view. The cut leaves out one that is slow, or whose disk fails. */
+  private get awaitsRehash(): boolean {
+    const { node, prefixChange } = this.world;
+    if (this.isStopped || !node.ready || this.context.store.writeError !== null) return false;
+    return prefixChange.pending.some((member) => node.topology.slow[member] === 0);
   }
 
   /** Takes a snapshot of the rows in this node's log, with those that have expired. It asks no other node. */

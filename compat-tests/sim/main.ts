@@ -62,6 +62,7 @@ interface Options {
   readonly growth?: true;
   readonly perSlot?: true;
   readonly flushes?: true;
+  readonly prefixes?: true;
   readonly shards?: true;
   readonly transactions?: true;
   readonly power?: true;
@@ -109,6 +110,7 @@ const options = new Command('simulate')
   .option('--pages', 'nothing but clients of collections, with tiny pages and a tight cache')
   .option('--chunks', 'with any clients: every string has several chunks')
   .option('--flushes', 'with plain clients or those of steps: databases are flushed, and the judges know it')
+  .option('--prefixes', 'with any clients of an unsharded cluster: the slot prefixes change again and again')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--listings', 'only walks that must see every acknowledged write: also with --growth or --shards')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")

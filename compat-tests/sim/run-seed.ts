@@ -2,6 +2,7 @@ import { Waves } from './expiry/waves.js';
 import { withFlushes } from './flushes/flush-plan.js';
 import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
+import { withNewPrefixes } from './prefixes/prefix-plan.js';
 import { Takeovers } from './read-lease/takeovers.js';
 import { powerPlan } from './rounds/power-plan.js';
 import { grownSearchPlan } from './search/grown-search-plan.js';
@@ -60,6 +61,8 @@ export interface RunOptions extends SwarmOptions {
   readonly perSlot?: true;
   /** Adds flushes to the plan. See `withFlushes`. */
   readonly flushes?: true;
+  /** Adds changes of the slot prefixes to the plan. */
+  readonly prefixes?: true;
   /** The key whose timeline is recorded. */
   readonly key?: string;
   /** Most lines of the timeline to return. 0 disables it. */
@@ -148,6 +151,7 @@ function runWaves(seed: number): SeedResult {
 }
 
 export function planOf(options: RunOptions): Plan {
+  if (options.prefixes) return withNewPrefixes(planOf({ ...options, prefixes: undefined }));
   if (options.listings) return listingPlan(options);
   if (options.flushes) return withFlushes(planOf({ ...options, flushes: undefined }));
   if (options.transactions) return transactionPlan(options);

@@ -1,4 +1,5 @@
 import { DEFAULT, type Level, majority, replicasNeeded, SERIAL } from '../../cluster/ring/levels.js';
+import { setSlotPrefixes } from '../../cluster/ring/slot.js';
 import { useTinyChunks, useTinyPages } from '../../storage/records/tiny-pages.js';
 import { LARGE } from '../../storage/values/collections/collection-version.js';
 import { judge } from './checks/judgement.js';
@@ -15,6 +16,7 @@ import { ReplicaWorkload } from './commands/replica-workload.js';
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
+import { useShortRehashSteps } from './prefixes/prefix-plan.js';
 import { ExpiryWorkload } from './search/expiry-workload.js';
 import { useFreeCache } from './search/free-cache.js';
 import { type SearchPlan, SearchWorkload } from './search/search-workload.js';
@@ -98,6 +100,8 @@ export interface Plan {
   };
   /** If true, chunks are made so small that every string has several. */
   readonly hasChunks?: boolean;
+  /** See `useShortRehashSteps`. */
+  readonly hasShortRehashSteps?: boolean;
   /** The key whose timeline is recorded. */
   readonly traced?: string;
   /**
@@ -169,6 +173,7 @@ export function simulate(plan: Plan): Report {
     return play(makeWorld(plan), plan);
   } finally {
     restoreBounds();
+    setSlotPrefixes('');
   }
 }
 
@@ -180,6 +185,7 @@ function setBounds(plan: Plan): () => void {
       ? [useNoBounds()]
       : [areLarge ? useTinyPages() : null, plan.hasChunks ? useTinyChunks() : null];
   if (plan.search?.isCached) restores.push(useFreeCache());
+  if (plan.hasShortRehashSteps) restores.push(useShortRehashSteps());
   return () => {
     for (const restore of restores) restore?.();
   };

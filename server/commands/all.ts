@@ -22,6 +22,7 @@ import { importCommand } from './ringkv/import.js';
 import { indexesCommand } from './ringkv/indexes.js';
 import { nodeCommands } from './ringkv/nodes.js';
 import { patchCommand } from './ringkv/patch.js';
+import { prefixesCommand } from './ringkv/prefixes.js';
 import { putCommands } from './ringkv/put.js';
 import { repairCommands } from './ringkv/repair.js';
 import { ringCommands } from './ringkv/ring.js';
@@ -72,6 +73,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...hintCommands,
     standaloneCommand,
     ...ringCommands,
+    prefixesCommand,
     ...ringChangeCommands,
     ...hotKeyCommands,
     followCommand,

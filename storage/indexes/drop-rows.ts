@@ -94,7 +94,7 @@ export function dropRows(
       const entry = store.pin(db, slot, key);
       entries.push(entry);
       if (entry.record === undefined && isUnchanged(slot)) {
-        store.found(entry, value);
+        store.found(entry, slot, value);
         // A large collection still has to be loaded, so a batch takes few of them.
         if (entry.record === undefined) bytes += BYTES_AT_ONCE;
       }

@@ -11,6 +11,7 @@ export { neighbours } from './nearby-slots.js';
 export { Quarantine } from './quarantine.js';
 export { type HashRange, listRange, type RangeList, rowsOf } from './range-list.js';
 export { type Cleared, Recounter } from './recount.js';
+export { PREFIXES_ROW, Rehash, readPrefixes } from './rehash.js';
 export { walkRows } from './row-walk.js';
 export { SCRUB_ROW, Scrub } from './scrub.js';
 export { LEAVES, leafOf, leafRange, SlotTrees } from './slot-trees.js';

@@ -67,6 +67,13 @@ export function unreadBodies({ siblings }: KeyRecord, writers: WriterTable): Sto
   return storedBody([...bodies.values()], null);
 }
 
+/** Makes the bodies that were not read name the row that their key is leaving. The others know their rows. */
+export function withOrigin(stored: StoredBody | null, { slot, db, hash }: DataKey): StoredBody | null {
+  const placed = (body: Body): Body =>
+    body.paged ? body : { ...body, origin: body.origin ?? { slot, db, hash } };
+  return stored && storedBody(bodiesOf(stored).map(placed), stored.record);
+}
+
 function storedBody(
   [{ id, paged, origin }, ...others]: readonly Body[],
   record: KeyRecord | null,

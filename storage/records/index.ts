@@ -63,6 +63,7 @@ export {
 } from './key-layout.js';
 export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
 export { isLoaded, loadAll } from './load-all.js';
+export type { SlotRule } from './lookup/row-slots.js';
 export { cursorOf, HASHES, LAST_CURSOR } from './names/listed-name.js';
 export type { NameList } from './names/name-list.js';
 export { loadStubs, loadStubsNow } from './page-file.js';

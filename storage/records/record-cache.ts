@@ -1,6 +1,7 @@
 import { copyOf, fnv1a, type KeyRecord, LargeVersion, SingleRecord } from '../values/index.js';
 import { bodiesOf, type StoredBody } from './bodies.js';
 import { ReadIndex } from './lookup/read-index.js';
+import { RowSlots } from './lookup/row-slots.js';
 import { PageCache } from './page-cache.js';
 import { isShort, type RowCache } from './row-cache.js';
 import type { Uncached } from './uncached.js';
@@ -165,7 +166,8 @@ export class RecordEntry {
 
   constructor(
     readonly db: number,
-    readonly slot: number,
+    /** It changes only while the store rehashes (`RowSlots`). */
+    public slot: number,
     readonly key: string,
   ) {
     this.signedHash = fnv1a(key) | 0;
@@ -259,6 +261,7 @@ export class RecordCache {
     /** Removes flushed versions from a record. Returns null if nothing is left. */
     private readonly admit: (db: number, record: KeyRecord) => KeyRecord | null,
     private readonly Entry = RecordEntry,
+    private readonly slots = new RowSlots(),
   ) {}
 
   get(db: number, key: string): RecordEntry | undefined {
@@ -272,14 +275,15 @@ export class RecordCache {
     if (entry === undefined) {
       // Copy the key. It may be a slice of a forwarded command, and would keep the whole command in memory as
       // long as the entry lives.
-      entry = new this.Entry(db, slot, copyOf(key));
+      entry = new this.Entry(db, this.slots.of(key, slot), copyOf(key));
       entry.bytes = ENTRY_OVERHEAD + key.length;
       this.bytes += entry.bytes;
       this.size++;
       map.set(entry.key, entry);
       if (this.unsettledDbs.size > 0) entry.unsettled = this.unsettledDbs.has(db);
       if (this.uncached.lacks(entry.hash)) entry.record = null;
-      else this.fetch(entry);
+      // The row cache does not know in which slot a record lies.
+      else if (!this.slots.isUnsure(key, entry.slot)) this.fetch(entry);
       this.mayHaveAbsent = true;
     }
     entry.hot = true;

@@ -2,7 +2,7 @@ import { isCorruption, type StorageEngine } from '../engine/index.js';
 import { CHUNKS, CORRUPT, decodeRecord, headOf, type KeyRecord, UnreadablePage } from '../values/index.js';
 import { type Bodies, unreadBodies } from './bodies.js';
 import type { RawRows } from './commit/raw-rows.js';
-import { dataKey } from './key-layout.js';
+import type { RowSlots } from './lookup/row-slots.js';
 import type { LoadWaiter, RecordEntry } from './record-cache.js';
 
 /**
@@ -13,11 +13,10 @@ const LOADS_PER_BATCH = { least: 64, most: 512 };
 
 const NOBODY: LoadWaiter = { loaded: (): void => {} };
 
-const rowKeyOf = ({ slot, db, hash, key }: RecordEntry): Buffer => dataKey(slot, db, hash, key);
-
 /** The part of the record store that `RecordLoads` needs. */
 export interface LoadHost {
   readonly raw: Pick<RawRows, 'isUnlogged' | 'whenLogged'>;
+  readonly slots: RowSlots;
   readonly counters: { loads: number; loadBatches: number; loadsInVain: number };
   cacheBytes(): number;
   /** Asks for `flush` to be called at the end of this event-loop turn. */
@@ -106,9 +105,10 @@ export class RecordLoads {
         record === undefined && waiters === null && !corrupt && !host.raw.isUnlogged(slot),
     );
     if (entries.length === 0) return 0;
-    let values: (Buffer | undefined)[];
+    const { rows, pick } = host.slots.lookUp(entries);
+    let values: readonly (Buffer | undefined)[];
     try {
-      values = this.engine.getManyNow(entries.map(rowKeyOf));
+      values = pick(this.engine.getManyNow(rows));
     } catch {
       return 0;
     }
@@ -156,7 +156,8 @@ export class RecordLoads {
   }
 
   private readAll(entries: readonly RecordEntry[], done: () => void): void {
-    this.engine.getMany(entries.map(rowKeyOf), (error, values) => {
+    const { rows, pick } = this.host.slots.lookUp(entries);
+    this.engine.getMany(rows, (error, read) => {
       if (error !== null && isCorruption(error) && entries.length > 1) {
         // At least one row is damaged. Read each half of the keys separately, so that the other rows still
         // load.
@@ -164,7 +165,8 @@ export class RecordLoads {
         this.stored.continuedLoads++;
         return this.readAll(entries.slice(0, half), () => this.readAll(entries.slice(half), done));
       }
-      for (let i = 0; i < entries.length; i++) this.end(entries[i], error, error ? undefined : values[i]);
+      const values = error ? [] : pick(read);
+      for (let i = 0; i < entries.length; i++) this.end(entries[i], error, values[i]);
       done();
     });
   }

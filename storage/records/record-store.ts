@@ -13,43 +13,24 @@ import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
 import type { OwedRows } from './commit/owed-rows.js';
 import { RawRows, type UnloggedRecord } from './commit/raw-rows.js';
+import { RowMoves } from './commit/row-moves.js';
 import type { CommitHost } from './commit-host.js';
 import { DerivedRows } from './derived/derived-rows.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
 import { type DataKey, INTERNAL_DB } from './key-layout.js';
 import { inChunks, inMemory } from './large-records.js';
+import { RowSlots } from './lookup/row-slots.js';
 import { NameCache } from './names/name-cache.js';
 import { Reclaimer } from './reclaimer.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { MendingWaiter, RecordLoads } from './record-loads.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
-import type { RecordObserver, StoreTap } from './store-listener.js';
-import { NO_LISTENER, type StoreListener } from './store-listener.js';
+import { StoreCounters } from './store-counters.js';
+import { NO_LISTENER, type RecordObserver, type StoreListener, type StoreTap } from './store-listener.js';
 import { Uncached } from './uncached.js';
 import { WatchedEngine } from './watched-engine.js';
-
-/** Statistics of the record store since the process started. */
-export class StoreCounters {
-  lookups = 0;
-  /**
-   * The number of records requested from the disk. `loadsInVain` counts the requests that found no record.
-   */
-  loads = 0;
-  loadsInVain = 0;
-  loadBatches = 0;
-  commits = 0;
-  committedRecords = 0;
-  removedRecords = 0;
-  rawRows = 0;
-  corrupt = 0;
-  failedCommits = 0;
-  /** The records in those commits. */
-  failedPuts = 0;
-  /** The walks over all records that `Recounter` has begun. */
-  recounts = 0;
-}
 
 /**
  * This node's records: a bounded cache of decoded records over a storage engine, with group commit
@@ -74,6 +55,8 @@ export class RecordStore implements CommitHost {
   readonly upkeep: BodyUpkeep;
   readonly derived: DerivedRows;
   readonly raw: RawRows;
+  readonly slots = new RowSlots();
+  readonly moves: RowMoves;
   readonly owed: OwedRows;
   readonly guard: GroupCommit['guard'];
   readonly loads: RecordLoads;
@@ -100,7 +83,14 @@ export class RecordStore implements CommitHost {
     this.rows = new RowCache(options.rowCacheBytes);
     this.names = new NameCache(options.cacheBytes, writers);
     const recordBytes = (): number => Math.max(0, options.cacheBytes() - this.names.bytes);
-    this.cache = new RecordCache(recordBytes, this.uncached, this.rows, options.admit, options.Entry);
+    this.cache = new RecordCache(
+      recordBytes,
+      this.uncached,
+      this.rows,
+      options.admit,
+      options.Entry,
+      this.slots,
+    );
     this.upkeep = new BodyUpkeep(this.cache, this, options.cacheBytes, (entry) => this.commits.add(entry));
     const reclaimer = new Reclaimer(engine, this);
     this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
@@ -108,8 +98,10 @@ export class RecordStore implements CommitHost {
     this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
     ({ owed: this.owed, guard: this.guard } = this.commits);
     this.raw = new RawRows(this, this.commits, observer);
+    this.moves = new RowMoves(this, this.commits, observer);
     this.loads = new RecordLoads(engine, this.bodies, {
       raw: this.raw,
+      slots: this.slots,
       counters: this.counters,
       cacheBytes: options.cacheBytes,
       plan: () => this.plan(),
@@ -274,8 +266,9 @@ export class RecordStore implements CommitHost {
    * Fills a pinned entry from a row that a disk scan has read, which saves a load. The caller must be sure
    * that the row is current.
    */
-  found(entry: RecordEntry, value: Buffer): void {
-    if (entry.record !== undefined || entry.waiters !== null || this.raw.isUnlogged(entry.slot)) return;
+  found(entry: RecordEntry, slot: number, value: Buffer): void {
+    if (entry.record !== undefined || entry.waiters !== null || this.raw.isUnlogged(slot)) return;
+    entry.slot = slot;
     const record = decodeRecord(entry.hash, this.writers, value, 0, value.length, true);
     // Skip large values, whose bodies need a real load.
     if (record === CORRUPT || headOf(record) === undefined) this.install(entry, record, value);
@@ -302,6 +295,7 @@ export class RecordStore implements CommitHost {
     if (record !== null && entry.db !== INTERNAL_DB) record = inChunks(record, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
     countWork();
+    if (this.slots.isRehashing) this.moves.move(entry);
     this.commits.beforePut(entry);
     this.derived.beforePut(entry, record);
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
@@ -402,7 +396,7 @@ export class RecordStore implements CommitHost {
   get aheadOfDisk(): readonly UnloggedRecord[] | undefined {
     return this.commits.busy || this.reloading > 0 || this.writeError !== null
       ? undefined
-      : this.raw.unloggedWith(this.commits.gathering);
+      : this.moves.unloggedWith(this.raw.unloggedWith(this.commits.gathering));
   }
 
   /** Iterates over a snapshot of the engine's rows. Use `whenSettled` first to include recent puts. */
@@ -575,6 +569,7 @@ export class RecordStore implements CommitHost {
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void {
     this.derived.commitEnds(error);
     this.raw.commitEnds(seq, error);
+    this.moves.commitEnds(seq, error);
     if (error) this.counters.failedPuts += entries.length;
     for (const entry of entries) {
       if (error) this.names.drop(entry.db);
@@ -592,7 +587,7 @@ export class RecordStore implements CommitHost {
    * the state on disk.
    */
   private forget(entry: RecordEntry, seq: number): void {
-    const lost = entry.record ?? null;
+    const [lost, lostSlot] = [entry.record ?? null, entry.slot];
     this.listener.unwritten(entry);
     this.cache.forget(entry);
     this.reloading++;
@@ -601,7 +596,10 @@ export class RecordStore implements CommitHost {
       // Walks skip slots by the key counts, which were wrong until here.
       this.names.drop(entry.db);
       const found = entry.dirtySeq === seq ? (entry.record ?? null) : null;
-      this.observer.changed(entry.db, entry.slot, entry.hash, lost, found, entry.key);
+      const { db, slot, hash, key } = entry;
+      // The failed write may have been a move from another slot.
+      if (slot !== lostSlot) this.observer.changed(db, lostSlot, hash, lost, null, key);
+      this.observer.changed(db, slot, hash, slot === lostSlot ? lost : null, found, key);
       this.listener.changed?.(entry, lost, found);
       if (entry.loadError !== null) this.doubt(entry);
     };

@@ -17,6 +17,8 @@ import { type Throttle, Worker } from './worker.js';
 export interface AntiEntropyOptions {
   /** Whether the Merkle trees cover all stored records, so that they can be compared with a peer's. */
   readonly ready: () => boolean;
+  /** Whether the peer's rows lie in the slots in which this node expects them. The default is true. */
+  readonly isRehashed?: (peer: PeerId) => boolean;
   /**
    * Whether an empty Merkle leaf proves that no record is stored in its range. A damaged record or a failed
    * commit since the node started makes this false.
@@ -93,6 +95,7 @@ const MAX_ORDERS = 1000;
  */
 const STREAM_WALKS = 8;
 const RING_CHANGED = 'the ring has changed';
+const REHASHING = 'the peer is moving keys to the slots of new prefixes';
 
 /**
  * Anti-entropy (Dynamo 4.7). Each pair of replicas compares the Merkle trees of its shared slots, and
@@ -212,7 +215,7 @@ export class AntiEntropy {
    */
   streamWith(peer: PeerId, slots: readonly number[], way: Way, done: (end: StreamEnd) => void): boolean {
     if (this.streams.has(peer) || this.stopped || !this.options.ready()) return false;
-    if (this.context.topology().alive[peer] === 0) return false;
+    if (this.context.topology().alive[peer] === 0 || !this.isComparable(peer)) return false;
     const session = this.newSession(peer, { slots, isStream: true, way }, (failure) => {
       this.streams.delete(peer);
       const { keysDiffering, slotsFailed } = session.progress;
@@ -325,6 +328,7 @@ export class AntiEntropy {
     const bytes = body.left;
     this.wire.bytes(peer).received += bytes;
     const request = body.u32();
+    if (!this.isComparable(peer)) this.sessionAwaiting(peer, request)?.abort(REHASHING);
     const session = this.sessionAwaiting(peer, request);
     switch (type) {
       case Message.TreeAsk:
@@ -350,6 +354,11 @@ export class AntiEntropy {
       default:
         return this.onEnd(peer, session, request, body);
     }
+  }
+
+  /** A key that moves from a later slot to an earlier one would escape the comparison. */
+  private isComparable(peer: PeerId): boolean {
+    return this.options.isRehashed?.(peer) ?? true;
   }
 
   private sessionAwaiting(peer: PeerId, request: number): RepairSession | undefined {

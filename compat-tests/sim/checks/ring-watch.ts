@@ -66,6 +66,12 @@ export class RingWatch {
       allowed.push({ ...withShardingChange(from)!, shardsToBe: to.shardsToBe });
     if (to.replicas !== undefined)
       allowed.push(resized(from, (from.replicas ?? to.replicas)[0], to.replicas[1]));
+    if (to.prefixes !== undefined && from.phase === 'stable' && (from.unsharded || from.current.length === 1))
+      allowed.push({
+        ...from,
+        epoch: from.epoch + 1,
+        prefixes: { ...to.prefixes, version: (from.prefixes?.version ?? 0) + 1 },
+      });
     if (!allowed.some((one) => one !== null && ringText(one) === ringText(to)))
       this.checker.violation(`no step leads from ${ringText(from)} to ${ringText(to)}`);
   }
@@ -82,7 +88,8 @@ export function ringText(ring: RingState): string {
   const shards =
     (ring.shards ?? ring.shardsToBe) ? `, shards ${ring.shards ?? ''}>${ring.shardsToBe ?? ''}` : '';
   const n = replicas === undefined ? '' : `, N ${replicas.join(' | ')}`;
-  return `epoch ${epoch}, ${phase}${mode}${shards}${n}: ${sides}`;
+  const prefixes = ring.prefixes ? `, prefixes ${ring.prefixes.version} '${ring.prefixes.patterns}'` : '';
+  return `epoch ${epoch}, ${phase}${mode}${shards}${n}${prefixes}: ${sides}`;
 }
 
 function membersText(members: readonly Member[]): string {

@@ -11,7 +11,7 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
     function script pfselftest kv.offset kv.consistency kv.nodes kv.hints kv.standalone kv.ring kv.hotkeys kv.indexes`,
   'they go through all data by their nature, in the background': `
     save bgsave sync psync kv.backup kv.repair kv.import kv.follow kv.stage kv.patch kv.deldoc kv.leave kv.remove kv.replace kv.weight
-    kv.move kv.rollback kv.shard kv.unshard kv.replicas`,
+    kv.move kv.rollback kv.shard kv.unshard kv.replicas kv.prefixes`,
   'these nodes refuse them, or lack what they need': `
     swapdb cluster migrate object|freq memory|stats memory|doctor memory|malloc-stats memory|purge`,
   'search-rows.test.ts counts the rows of searches': SPECS.flatMap(({ name }) =>

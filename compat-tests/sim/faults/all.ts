@@ -8,6 +8,7 @@ import { forwardFaults } from './forward-faults.js';
 import { handoverFaults } from './handover-faults.js';
 import { networkFaults, slotCuts } from './network-faults.js';
 import { outageFaults } from './outage-faults.js';
+import { prefixesChange } from './prefix-faults.js';
 import { processFaults } from './process-faults.js';
 import { rackFaults } from './rack-faults.js';
 import { modeChange, replicasChange, ringChanges, shardsChange } from './ring-changes.js';
@@ -34,6 +35,9 @@ export const RING_CHANGES: ReadonlyMap<string, Fault> = byName(ringChanges);
 
 /** Ring changes that a plan must name: of the sharding, or the number of replicas. */
 export const MODE_CHANGES: ReadonlyMap<string, Fault> = byName([modeChange, replicasChange, shardsChange]);
+
+/** The change of the slot prefixes, which `withNewPrefixes` adds to a plan. */
+export const PREFIX_CHANGES: ReadonlyMap<string, Fault> = byName([prefixesChange]);
 
 /** Faults that strike during a ring change. They have no effect while the ring is stable. */
 export const RING_STEP_FAULTS: ReadonlyMap<string, Fault> = byName(ringStepFaults);

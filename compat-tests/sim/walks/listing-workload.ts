@@ -184,7 +184,9 @@ export class ListingWorkload {
   private judgeKeys(what: string, since: number, keys: readonly string[]): void {
     const found = new Set(keys);
     this.judged++;
-    if (found.size < keys.length) this.fail(`${what} finds a key twice`);
+    // As in Redis, a scan may repeat keys after a rehash.
+    const mayRepeat = what.startsWith('SCAN') && this.world.rings.latest!.prefixes !== undefined;
+    if (found.size < keys.length && !mayRepeat) this.fail(`${what} finds a key twice`);
     for (const key of this.certain(since).flatMap((pair) => pair.keys))
       if (!found.has(key)) this.fail(`${what} from ${since.toFixed(0)} misses the acknowledged key ${key}`);
     this.expectPossible(what, since, keys);

@@ -1,4 +1,5 @@
 import type { Clock, TimerHandle } from '../../../cluster/environment.js';
+import { setSlotPrefixes, slotPrefixes } from '../../../cluster/ring/slot.js';
 
 interface Event {
   readonly at: number;
@@ -119,6 +120,8 @@ export class ProcessClock implements Clock {
   private isAsleep = false;
   private heldSince = 0;
   private held: Timer[] | null = null;
+  /** The slot prefixes are global in a process, so each simulated process brings its own. */
+  private prefixes = '';
 
   constructor(
     private readonly queue: EventQueue,
@@ -180,6 +183,11 @@ export class ProcessClock implements Clock {
     this.due({ run });
   }
 
+  /** Runs a callback outside every process, also if this one ends first. */
+  outside(run: () => void): void {
+    this.queue.defer(run);
+  }
+
   /** Suspends the whole process, as a pause of its garbage collector or machine would. */
   freeze(): void {
     this.hold(false);
@@ -220,10 +228,14 @@ export class ProcessClock implements Clock {
       this.held.push(timer);
       return;
     }
+    const outer = slotPrefixes();
+    if (outer !== this.prefixes) setSlotPrefixes(this.prefixes);
     try {
       timer.run?.();
     } catch (error) {
       this.failed(error);
     }
+    this.prefixes = slotPrefixes();
+    if (outer !== this.prefixes) setSlotPrefixes(outer);
   }
 }

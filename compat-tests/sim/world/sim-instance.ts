@@ -7,7 +7,7 @@ import { readFacts, type SavedFacts } from '../../../cluster/node/saved-facts.js
 import { isUnwritten } from '../../../cluster/replication/unwritten.js';
 import type { Sharding } from '../../../cluster/ring/index.js';
 import { type Level, QUORUM, SERIAL } from '../../../cluster/ring/levels.js';
-import { slotOf } from '../../../cluster/ring/slot.js';
+import { setSlotPrefixes, slotOf } from '../../../cluster/ring/slot.js';
 import type { IncomingCall } from '../../../cluster/rpc/incoming-calls.js';
 import { type PeerId, SELF } from '../../../cluster/rpc/transport.js';
 import type { EvictionSettings } from '../../../cluster/settings.js';
@@ -298,6 +298,8 @@ export class SimInstance {
     const { rings, votes, transport } = this.parts;
     const { ring, keeps } = this.node.topology;
     rings.sees(transport.address, ring);
+    // Clients and judges use the newest prefixes.
+    if (ring.prefixes) this.parts.clock.outside(() => setSlotPrefixes(rings.latest!.prefixes!.patterns));
     // The node may forget its promises for slots that it no longer keeps. If a slot returns, the node asks
     // the interim replicas.
     votes.keepsOnly(transport.nodeId, keeps);

@@ -1,6 +1,7 @@
 import type { CrossSlotUse } from '../../../cluster/membership/index.js';
 import {
   IN_DOUBT,
+  KEYS_MOVING,
   NOT_DECIDED,
   NOT_KNOWN,
   QUORUMS_UNTOLD,
@@ -100,7 +101,11 @@ const rollback: ServerCommandSpec = {
   run: (call) => change(call, (control, _, done) => control.rollback(done)),
 };
 
-const MODE = { ...CHANGE, since: '0.9.0', complexity: 'O(1); commands with keys wait for a moment' } as const;
+export const MODE = {
+  ...CHANGE,
+  since: '0.9.0',
+  complexity: 'O(1); commands with keys wait for a moment',
+} as const;
 
 const shard: ServerCommandSpec = {
   ...MODE,
@@ -205,7 +210,7 @@ function check(server: ServerContext, reply: ReplyWriter, withAdvice: boolean, o
 type BeginChange = (control: RingControl, own: string, done: RingControlDone) => void;
 
 /** Starts a ring change with `begin`, and replies with its outcome. */
-function change(call: ServerCall, begin: BeginChange, late = call.later()): void {
+export function change(call: ServerCall, begin: BeginChange, late = call.later()): void {
   const { server } = call;
   const topology = server.topology();
   const control = server.ring();
@@ -223,7 +228,7 @@ function change(call: ServerCall, begin: BeginChange, late = call.later()): void
 
 function codeOf(failure: string): string {
   if (failure.startsWith(NOT_DECIDED) || failure.startsWith(IN_DOUBT)) return 'NOQUORUM';
-  return [RING_BUSY, NOT_KNOWN, QUORUMS_UNTOLD, WAIT].includes(failure) ? 'TRYAGAIN' : 'ERR';
+  return [RING_BUSY, NOT_KNOWN, QUORUMS_UNTOLD, KEYS_MOVING, WAIT].includes(failure) ? 'TRYAGAIN' : 'ERR';
 }
 
 export const ringChangeCommands: readonly ServerCommandSpec[] = [

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { cursorAt } from '../../../cluster/keyspace/index.js';
+import { CURSOR_VERSIONS, cursorAt } from '../../../cluster/keyspace/index.js';
 import { optionOf, scanReply } from './own-writes.js';
 import { bulksOf } from './reply-bulks.js';
 import { ScanPages } from './scan-pages.js';
@@ -7,7 +7,7 @@ import { ScanPages } from './scan-pages.js';
 /** Lua's `unpack` takes fewer values. */
 const UNPACK_LIMIT = 8000;
 const KEYS = Array.from({ length: 60_000 }, (_, i) => `${i % 5 < 2 ? 'a' : 'b'}:${i}`)
-  .map((key) => ({ key, at: cursorAt(key) }))
+  .map((key) => ({ key, at: cursorAt(key) - (cursorAt(key) % CURSOR_VERSIONS) }))
   .sort((a, b) => a.at - b.at);
 
 /** SCAN with MATCH a:*. */

@@ -1,4 +1,5 @@
-import { cursorAt } from '../../../cluster/keyspace/index.js';
+import { CURSOR_VERSIONS, cursorAt } from '../../../cluster/keyspace/index.js';
+import { slotPrefixes } from '../../../cluster/ring/index.js';
 import { optionOf, scanReply } from './own-writes.js';
 import { bulksOf } from './reply-bulks.js';
 
@@ -35,7 +36,7 @@ type Ask = (argv: readonly string[], done: (reply: string) => void) => void;
 
 interface Found {
   readonly key: string;
-  /** The SCAN cursor that points at this key. */
+  /** The last SCAN cursor that does not pass this key. */
   readonly at: number;
 }
 
@@ -45,6 +46,8 @@ interface Walk {
   readonly pages: Map<string, string>;
   /** The number of `read` calls so far, which determines how far the next one reads ahead. */
   reads: number;
+  /** The slot prefixes at the first `read`. They decide the order of the keys. */
+  readonly prefixes: string;
 }
 
 /**
@@ -68,7 +71,7 @@ export class ScanPages {
   read(db: number, argv: readonly string[], ask: Ask, done: () => void): void {
     if (this.bytes > MOST_BYTES) this.forget();
     const name = nameOf(db, argv);
-    const walk = this.walks.get(name) ?? { pages: new Map<string, string>(), reads: 0 };
+    const walk = this.walks.get(name) ?? { pages: new Map(), reads: 0, prefixes: slotPrefixes() };
     this.walks.set(name, walk);
     const answer = (reply: string): void => {
       this.keep(walk, argv[1], reply);
@@ -78,13 +81,18 @@ export class ScanPages {
     const ahead = AHEAD[Math.min(walk.reads++, AHEAD.length) - 1] ?? 0;
     if (!LATER_CURSOR.test(argv[1]) || !(count >= 1 && count < ahead)) return ask(argv, answer);
     const first = Number(argv[1]);
+    const stamp = first % CURSOR_VERSIONS;
     const found: Found[] = [];
     const step = (cursor: string, wanted: number, left: number): void =>
       ask([argv[0], cursor, ...argv.slice(2), 'count', String(wanted)], (reply) => {
         if (reply.startsWith('-')) return answer(reply);
         const [next, ...keys] = bulksOf(reply);
+        // After a change of the slot prefixes the scan begins anew, which only SCAN itself can tell.
+        const isAnew = next !== '0' && Number(next) % CURSOR_VERSIONS !== stamp;
+        if (isAnew || walk.prefixes !== slotPrefixes()) return ask(argv, answer);
         for (const key of keys) {
-          const at = cursorAt(key);
+          const place = cursorAt(key);
+          const at = place - (place % CURSOR_VERSIONS) + stamp;
           if (at >= first) found.push({ key, at });
         }
         if (next !== '0' && Number(next) <= first) return step(argv[1], STEP, 0);
@@ -117,7 +125,7 @@ function pagesOf(first: string, found: Found[], count: number, end: string): Map
   let cursor = first;
   let page: string[] = [];
   for (const [i, { key, at }] of sorted.entries()) {
-    // Keys with the same hash stay in one reply, because no cursor can point between them.
+    // Keys stay in one reply if no cursor can point between them.
     if (page.length >= Math.min(count, MOST_IN_PAGE) && at !== sorted[i - 1].at) {
       pages.set(cursor, scanReply(String(at), page));
       cursor = String(at);

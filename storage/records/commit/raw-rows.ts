@@ -4,6 +4,7 @@ import type { DerivedRows } from '../derived/derived-rows.js';
 import { isIndexed } from '../derived/kind-indexes.js';
 import type { GroupCommit } from '../group-commit.js';
 import { type DataKey, DataKeyScratch, dataKey, expiryKey, INTERNAL_DB } from '../key-layout.js';
+import type { RowSlots } from '../lookup/row-slots.js';
 import type { NameCache } from '../names/name-cache.js';
 import type { RecordCache } from '../record-cache.js';
 import type { RowCache } from '../row-cache.js';
@@ -17,6 +18,7 @@ interface RawRowsHost {
   readonly cache: RecordCache;
   readonly rows: RowCache;
   readonly names: NameCache;
+  readonly slots: RowSlots;
   readonly uncached: Uncached;
   readonly derived: DerivedRows;
   readonly listener: Readonly<StoreListener>;
@@ -74,7 +76,7 @@ export class RawRows {
 
   /** Whether `add` or `drop` may be used for this key. */
   allows({ db, key }: DataKey): boolean {
-    if (this.needsValues() || this.commits.writeError !== null) return false;
+    if (this.needsValues() || this.commits.writeError !== null || this.host.slots.isRehashing) return false;
     // An entry may carry a newer record, a load, or a pending proposal.
     return db !== INTERNAL_DB && this.host.cache.get(db, key) === undefined;
   }
@@ -123,7 +125,8 @@ export class RawRows {
 
   /** Whether a read of the disk may miss a change in this slot. */
   isUnlogged(slot: number): boolean {
-    return this.batches.length > 0 && this.batches.some(({ slots }) => slots.has(slot));
+    if (this.batches.length === 0) return false;
+    return this.host.slots.isRehashing || this.batches.some(({ slots }) => slots.has(slot));
   }
 
   /** Whether rows that the slot's summaries lack would come back if a commit failed. */

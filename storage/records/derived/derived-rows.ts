@@ -184,6 +184,12 @@ export class DerivedRows {
     for (const set of this.byPrefix) if (set.covers(entry.db, entry.key)) this.replace(set, entry, record);
   }
 
+  /** A row that moves to another slot may get behind the walk that fills a set. */
+  moved(entry: RecordEntry): void {
+    for (const set of this.sets.values())
+      if (set.fillFrom !== null && set.covers(entry.db, entry.key)) this.refresh(set, entry);
+  }
+
   /** Notes a put of one of the set's keys. `keepsRows` says that both records have the same rows. */
   replace(set: DerivedSet, entry: RecordEntry, record: KeyRecord | null, keepsRows = false): void {
     const before = recordOf(entry);

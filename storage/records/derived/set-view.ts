@@ -10,6 +10,7 @@ import {
 } from '../../values/index.js';
 import { bodiesOf } from '../bodies.js';
 import { type DataKey, dataKey, dataKeyFrom } from '../key-layout.js';
+import { type SlotRule, slotsBy } from '../lookup/row-slots.js';
 import type { RecordStore } from '../record-store.js';
 import { behindRow, RangeView } from '../row-view.js';
 import { type DerivedSet, MANIFEST, UNSURE } from './derived-set.js';
@@ -33,11 +34,14 @@ export class SetView {
   /** The most keys in the next `read`. It follows the size of the records in the last one. */
   room = FIRST_READS;
   private readonly records: RangeView[];
+  /** The rules by which the snapshot's rows are placed. */
+  private readonly rules: readonly SlotRule[];
 
   constructor(
     private readonly store: RecordStore,
     set: DerivedSet,
   ) {
+    this.rules = store.slots.rules;
     this.keys = new RangeView(store, set.range(MANIFEST, behind(UNSURE)));
     const range = { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS), aheadBytes: 1, seeks: true };
     this.records = store.engine
@@ -63,7 +67,16 @@ export class SetView {
       });
   }
 
-  private readOne(view: RangeView, { db, slot, hash, key }: DataKey, done: RecordRead): void {
+  private readOne(view: RangeView, row: DataKey, done: RecordRead): void {
+    const slots = this.rules.length === 0 ? [row.slot] : slotsBy(this.rules, row.key);
+    const readIn = (i: number): void =>
+      this.readRow(view, { ...row, slot: slots[i] }, (record) =>
+        record === null && i + 1 < slots.length ? readIn(i + 1) : done(record),
+      );
+    readIn(0);
+  }
+
+  private readRow(view: RangeView, { db, slot, hash, key }: DataKey, done: RecordRead): void {
     const from = dataKey(slot, db, hash, key);
     view.read({ from, to: behindRow(from) }, (error, [row]) => {
       if (row === undefined) return done(error === null ? null : undefined);

@@ -30,6 +30,9 @@ export const WAITS = '@';
  */
 export const OFFERS = '^';
 
+/** The internal answer that no key is in the attempt's slot, because the slot prefixes are changing. */
+export const OTHER_SLOTS = `${WAITS}slots`;
+
 const isStepOf = (node: Node, call: CommandCall): boolean =>
   call.command.row.isWrite && node.ready && (call.serial || becomesStep(node, call));
 
@@ -87,8 +90,9 @@ export class BlockingAttempt extends CommandCall {
     this.keysHere = names.map((key) => ({ ...place, key, of: awaited.of?.(key) ?? '' }));
     this.sources =
       others.length === 0 ? this.keysHere : keys.map((key) => ({ ...place, key, slot: slotOf(key) }));
-    for (const key of names.concat(others)) this.command.takeKey(key);
-    if (target !== undefined && !names.includes(target)) this.command.takeKey(target);
+    // A request needs a key, even if it only answers `OTHER_SLOTS`.
+    for (const key of names.length === 0 ? [keys[0]] : names.concat(others)) this.command.takeKey(key);
+    if (target !== undefined && names.length > 0 && !names.includes(target)) this.command.takeKey(target);
   }
 
   override run(operation: Operation | null): void {
@@ -104,6 +108,7 @@ export class BlockingAttempt extends CommandCall {
 
   private takeOrWait(operation: Operation | null): void {
     const { command, visit, awaited, queues, waiter, keysHere: keys } = this;
+    if (keys.length === 0) return this.tell(OTHER_SLOTS);
     // Even an attempt that takes nothing may write: a consumer's first `XREADGROUP` creates the consumer.
     command.operation = operation;
     const source = visit.takes ? this.sources.find((key) => this.mayTake(key) || this.isDue(key)) : undefined;

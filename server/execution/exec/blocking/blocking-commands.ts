@@ -1,5 +1,5 @@
 import { type Blocking, type Ending, OUTCOME_LOST, VISIT_AGAIN } from '../../../../cluster/blocking/index.js';
-import { DEFAULT, slotOf } from '../../../../cluster/ring/index.js';
+import { DEFAULT, slotOf, slotPrefixes } from '../../../../cluster/ring/index.js';
 import { Failure, SELF } from '../../../../cluster/rpc/index.js';
 import { refuseByRights } from '../../../commands/index.js';
 import { Errors, isError, joined, type ReplyBytes } from '../../../protocol/resp/index.js';
@@ -12,7 +12,7 @@ import type { Executor } from '../executor.js';
 import { becomesStep, promoteIfJoint } from '../promotion.js';
 import { Forwarded, route, shareRegister } from '../router.js';
 import { track } from '../tracked-calls.js';
-import { BlockingAttempt, OFFERS, seesAllSlots, WAITS } from './blocking-attempt.js';
+import { BlockingAttempt, OFFERS, OTHER_SLOTS, seesAllSlots, WAITS } from './blocking-attempt.js';
 import { popAcross } from './pop-across.js';
 
 const DEFAULT_LEVELS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
@@ -46,8 +46,11 @@ export class BlockingCommands implements BlockingCalls {
     const error = refuseByRights(server, client, row, argv) ?? this.executor.objection(call);
     if (error !== null) return end(call, { error });
     let lastReply: ReplyBytes = '';
+    const slots = slotsNow(keys);
     const blocked = this.blocking.clients.add({
-      slots: [...new Set(keys.map(slotOf))],
+      get slots(): readonly number[] {
+        return slots();
+      },
       timeoutMs,
       isRestless: isDue !== undefined,
       isGone: () => client.closeIfGone(),
@@ -75,7 +78,7 @@ export class BlockingCommands implements BlockingCalls {
               { source: Number(text.slice(OFFERS.length)), isWanted },
               popped,
             );
-          else if (metSharding(attempt, text)) done(0, VISIT_AGAIN);
+          else if (text === OTHER_SLOTS || metSharding(attempt, text)) done(0, VISIT_AGAIN);
           else done(ticket, isError(text) ? text.slice(1, -2) : null, isRerouted);
         });
         // Restart the timer, so that statistics and the slow log count the work and not the waiting.
@@ -201,6 +204,16 @@ function end(call: CommandCall, how: Ending, reply: ReplyBytes = ''): void {
     else command.reply.nullArray();
   }
   call.finish(null);
+}
+
+/** Returns a function that gives the slots of the keys, as the same array until the slot prefixes change. */
+function slotsNow(keys: readonly string[]): () => readonly number[] {
+  let known: { prefixes: string; slots: number[] } | undefined;
+  return () => {
+    const prefixes = slotPrefixes();
+    if (known?.prefixes !== prefixes) known = { prefixes, slots: [...new Set(keys.map(slotOf))] };
+    return known.slots;
+  };
 }
 
 /** Whether the cluster was sharded under an attempt that has the keys of all slots. */

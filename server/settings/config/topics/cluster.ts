@@ -56,7 +56,7 @@ export const CLUSTER = {
       /^(\*?[^\s{}*]+(\*[^\s{}*]+)*( (?=\S)|$))*$/,
     ),
     '',
-    'Keys that start with the same matching prefix share a slot, as with a {hash tag}. `bq:*: rq:` gives each bee-queue queue one slot, and all of RQ another. Fixed for the life of a cluster and of a data folder.',
+    'Keys that start with the same matching prefix share a slot, as with a {hash tag}. `bq:*: rq:` gives each bee-queue queue one slot, and all of RQ another. It applies to a new cluster; `ringkv prefixes` changes those of a running one.',
     { shared: true },
   ),
   databases: row(

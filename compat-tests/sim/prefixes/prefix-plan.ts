@@ -1,0 +1,24 @@
+import { REHASH_STEP } from '../../../storage/indexes/rehash.js';
+import { prefixesChange } from '../faults/prefix-faults.js';
+import type { Plan } from '../simulation.js';
+
+/**
+ * Adds changes of the slot prefixes to a plan's faults. The first comes at once, because a cluster that grows
+ * takes no later one.
+ */
+export function withNewPrefixes(plan: Plan): Plan {
+  const troubles = plan.troubles!;
+  const changes = Array<string>(Math.ceil(troubles.faults.length / 3)).fill(prefixesChange.name);
+  return {
+    ...plan,
+    hasShortRehashSteps: true,
+    troubles: { ...troubles, faults: [...troubles.faults, ...changes], first: prefixesChange.name },
+  };
+}
+
+/** Makes a rehash of a few keys take many steps, between which faults strike. Returns what undoes that. */
+export function useShortRehashSteps(): () => void {
+  const usual = { ...REHASH_STEP };
+  Object.assign(REHASH_STEP, { rows: 3, moves: 1 });
+  return () => void Object.assign(REHASH_STEP, usual);
+}

@@ -1,0 +1,63 @@
+import { KEYS_PER_SCAN, scanPages } from '../../../cluster/keyspace/index.js';
+import { slotOf, slotPrefixes, slotsBy } from '../../../cluster/ring/index.js';
+import { Errors, fromWire } from '../../protocol/resp/index.js';
+import { type ServerCall, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
+import { SETTINGS, tryParse } from '../../settings/config/index.js';
+import { change, MODE } from './ring-changes.js';
+
+/** How many rows a node with one free core passes in a second, and how many it moves. */
+const WALKED_PER_SECOND = 200_000;
+const MOVED_PER_SECOND = 20_000;
+
+export const prefixesCommand: ServerCommandSpec = {
+  ...MODE,
+  name: 'kv.prefixes',
+  arity: -1,
+  since: '0.39.0',
+  complexity: 'O(1), or O(N) for a CHECK of N keys; after a SET each node walks its keys in the background',
+  summary:
+    'Show the slot prefixes, and whether keys still move for them. SET replaces them while every node has all keys, and CHECK only tells how many keys that would move',
+  syntax: 'KV.PREFIXES [SET prefixes | CHECK prefixes]',
+  run(call) {
+    const { argv, reply } = call;
+    if (argv.length === 1) return show(call);
+    const word = argv[1].toUpperCase();
+    if (argv.length !== 3 || (word !== 'SET' && word !== 'CHECK')) return reply.error(Errors.syntax);
+    const [{ kind }, text] = [SETTINGS['slot-prefixes'], fromWire(argv[2])];
+    if (text === undefined || tryParse(kind, text) instanceof Error)
+      return reply.error(`ERR the prefixes must be UTF-8 text: ${kind.allowed}`);
+    if (word === 'CHECK') check(call, argv[2]);
+    else change(call, (control, _, done) => control.setPrefixes(argv[2], done));
+  },
+};
+
+function show({ server, reply }: ServerCall): void {
+  const control = server.ring();
+  if (control === null) return reply.error(server.formingText());
+  const { isPending, moved } = control.rehashing;
+  reply.value({ prefixes: slotPrefixes(), pending: isPending ? slotPrefixes() : null, moved });
+}
+
+function check(call: ServerCall, prefixes: string): void {
+  const { reply, done } = call.later();
+  const [walks, slotThen] = [walksOf(call), slotsBy(prefixes)];
+  let [all, keys] = [0, 0];
+  const count = (page: readonly string[]): boolean => {
+    all += page.length;
+    for (const key of page) if (slotThen(key) !== slotOf(key)) keys++;
+    return true;
+  };
+  const walk = (db: number, failure: string | null): void => {
+    if (failure === null && db < call.server.settings.values.databases)
+      return scanPages(
+        (cursor, scanned) => walks.scan(db, cursor, KEYS_PER_SCAN, scanned),
+        0,
+        count,
+        (error) => walk(db + 1, error),
+      );
+    if (failure !== null) reply.error(failure);
+    else reply.value({ keys, seconds: Math.ceil(all / WALKED_PER_SECOND + keys / MOVED_PER_SECOND) });
+    done();
+  };
+  walk(0, null);
+}
