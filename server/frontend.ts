@@ -421,6 +421,7 @@ export class Frontend {
       roles: new Roles(cluster.availability, this.replicas, (client) => this.masters.roleFor(client)),
       masters: this.masters,
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses),
+      autoSharding: cluster.autoSharding,
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),
       logOfScript: (text, isWarning) => log[isWarning ? 'warn' : 'info']({ from: 'script' }, text),
       physicalDatabases: () => keyspace.physical,

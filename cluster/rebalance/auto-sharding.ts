@@ -10,9 +10,9 @@ import {
   type ToldSharding,
   type Topology,
 } from '../ring/index.js';
-import type { CrossSlotUses } from './cross-slot-uses.js';
+import { type CrossSlotUses, namedUses } from './cross-slot-uses.js';
 import { nextRingForShards } from './ring-changes.js';
-import type { RingControl } from './ring-control.js';
+import type { RingControl, RingControlDone } from './ring-control.js';
 
 /**
  * The first pause between attempts to shard, in ms. It doubles up to `LONGEST_PAUSE_MS`, because every
@@ -22,8 +22,6 @@ const FIRST_PAUSE_MS = 5000;
 const LONGEST_PAUSE_MS = 300_000;
 /** For this long after a ring change, waiting nodes go first, because a join deals the shards anyway. */
 const JOINS_FIRST_MS = 30_000;
-/** The maximum number of cross-slot uses that the refusal message lists. */
-const NAMED_USES = 3;
 
 const SHARDS_FIRST =
   'the cluster is switching to shards to make room for this node, which then joins by itself';
@@ -45,7 +43,7 @@ export interface AutoShardingWorld {
   readonly clock: Clock;
   readonly log: Log;
   readonly control: Pick<RingControl, 'changeMode' | 'cutIntoShards' | 'shardingObjection'>;
-  readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
+  readonly uses: Pick<CrossSlotUses, 'isComplete' | 'refused' | 'tick'>;
   /** Whether a split would cost the replicas that follow by PSYNC a new copy, which a short wait avoids. */
   readonly awaitsMirrors: () => boolean;
   /** Returns the connected nodes that are asking to join. */
@@ -64,8 +62,9 @@ export interface AutoShardingWorld {
 export class AutoSharding {
   readonly rests = true;
   private isAsking = false;
-  /** True while the sharding change in progress is one that this node requested automatically. */
-  private isOwnChange = false;
+  /** True while the sharding in progress is one that this node has requested by `unlessUsed`. */
+  private isGuarded = false;
+  private guardedRequests = 0;
   private pauseMs = FIRST_PAUSE_MS;
   private notBeforeMs = 0;
   private failure: string | null = null;
@@ -84,27 +83,56 @@ export class AutoSharding {
     const { uses, whoWants, control } = this.world;
     const rule = `a cluster of more than ${this.replicas} members is sharded`;
     if (control.shardingObjection !== null) return `${rule}, but ${control.shardingObjection}`;
-    const waysOn = `for more safety with any keys, run ringkv replicas ${saferReplicas(this.replicas)}; for more room, run ringkv shard`;
-    if (uses.all.length > 0) {
-      const { all } = uses;
-      const named = all.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
-      const more = all.length > NAMED_USES ? '; and more' : '';
-      return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands: ${waysOn}, but first see ringkv shard --check`;
+    const otherWay = `to keep all keys on every node instead, run ringkv replicas ${saferReplicas(this.replicas)}`;
+    const refused = uses.refused();
+    if (refused.length > 0 || !uses.isComplete) {
+      const named = refused.length > 0 ? namedUses(refused) : 'in more ways than the cluster records';
+      return `clients use keys of several slots together (${named}), and ${rule}: on a member, run ringkv shard, which keeps those commands working or says why it cannot; ${otherWay}`;
     }
+    // The record lacks the commands and rules whose keys only the former prefixes kept together.
+    if (this.world.topology().ring.prefixes !== undefined)
+      return `slot prefixes have changed since the cluster began, and ${rule}: on a member, run ringkv shard, which checks them first; ${otherWay}`;
     const against = whoWants('no');
     if (against.length === 0) return null;
-    return `setting sharding is no on ${against.join(', ')}, and ${rule}: ${waysOn}, which overrules the setting`;
+    return `setting sharding is no on ${against.join(', ')}, and ${rule}: on a member, run ringkv shard, which overrules the setting; ${otherWay}`;
   }
 
   /**
    * True if the sharding in progress must be rolled back. A new search index stops a switch to Dynamo mode,
-   * and a use of keys of several slots together stops an automatic sharding.
+   * and a use of keys of several slots together stops any sharding that is not forced.
    */
   get vetoes(): boolean {
     if (this.world.control.shardingObjection !== null) return true;
-    if (!this.isOwnChange) return false;
-    this.world.uses.tick();
-    return this.world.uses.all.length > 0;
+    if (!this.isGuarded) return false;
+    const { uses } = this.world;
+    uses.tick();
+    return uses.refused().length > 0 || !uses.isComplete;
+  }
+
+  /** The connected nodes that ask to join. */
+  get newcomers(): readonly Member[] {
+    return this.world.applicants();
+  }
+
+  /** The number of shards that suits the members and the newcomers. */
+  get shardsWithNewcomers(): number {
+    const { current, shards } = this.world.topology().ring;
+    return shardsFor([...current, ...this.newcomers], shards);
+  }
+
+  /** Requests a sharding that is rolled back if a use is recorded before the clients are paused. */
+  unlessUsed(request: (done: RingControlDone) => void, done: RingControlDone): void {
+    this.isGuarded = true;
+    this.guardedRequests++;
+    request((failure, note) => {
+      this.guardedRequests--;
+      if (failure !== null) this.endGuard(this.world.topology().ring);
+      done(failure, note);
+    });
+  }
+
+  private endGuard({ regrouping }: RingState): void {
+    if (!regrouping && this.guardedRequests === 0) this.isGuarded = false;
   }
 
   /**
@@ -129,7 +157,7 @@ export class AutoSharding {
 
   ringChanged({ ring, shards }: Topology, before?: Topology): void {
     this.changedMs = this.world.clock.elapsed();
-    if (!ring.regrouping && !this.isAsking) this.isOwnChange = false;
+    this.endGuard(ring);
     if (before === undefined || (shards === before.shards && `${ring.table}` === `${before.ring.table}`))
       return;
     this.pauseMs = FIRST_PAUSE_MS;
@@ -156,17 +184,13 @@ export class AutoSharding {
    * A split needs all members. If it cannot begin, or has been rolled back, the newcomers join without it.
    */
   private splitForNewcomers(ring: RingState): string | null {
-    const count = this.shardsWithNewcomers(ring);
+    const count = this.shardsWithNewcomers;
     const isFirstTry = this.pauseMs === FIRST_PAUSE_MS;
     if (this.mayCut && isFirstTry && count > ring.shards!) {
       if (this.world.awaitsMirrors()) return SPLITS_FIRST;
       this.cut(count);
     }
     return this.isAsking || ring.shardsToBe !== undefined ? SPLITS_FIRST : null;
-  }
-
-  private shardsWithNewcomers({ current, shards }: RingState): number {
-    return shardsFor([...current, ...this.world.applicants()], shards);
   }
 
   private get mayCut(): boolean {
@@ -202,8 +226,6 @@ export class AutoSharding {
   private begin(name: string): void {
     const { control, log } = this.world;
     this.isAsking = true;
-    this.isOwnChange = true;
-    const { ring } = this.world.topology();
     const decided = (failure: string | null): void => {
       this.isAsking = false;
       this.failure = failure;
@@ -214,6 +236,6 @@ export class AutoSharding {
       );
       this.pause();
     };
-    control.cutIntoShards(this.shardsWithNewcomers(ring), decided);
+    this.unlessUsed((done) => control.cutIntoShards(this.shardsWithNewcomers, done), decided);
   }
 }

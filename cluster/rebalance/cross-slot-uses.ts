@@ -1,11 +1,14 @@
 import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.js';
 import type { Log } from '../environment.js';
 import type { CrossSlotUse } from '../membership/index.js';
-import type { Topology } from '../ring/index.js';
+import { slotPrefixes, type Topology } from '../ring/index.js';
+import { forSiblings, keepsTogether } from './kept-together.js';
 
 export const CROSS_SLOT_ROW = metaKey('cross-slot uses');
 /** The most uses that are recorded. Further ones are ignored, because every node gossips the whole list. */
 const MOST_USES = 16;
+/** The most uses that a message of one line names. */
+const NAMED_USES = 3;
 /**
  * The uses that releases before 0.38 have recorded, and that shards now serve. Their `EXEC` is not among
  * them, because it may hide a refused command.
@@ -33,6 +36,7 @@ export interface CrossSlotUsesWorld {
  */
 export class CrossSlotUses {
   readonly rests = true;
+  /** The uses that prefixes now keep in one slot stay here, because the prefixes may change again. */
   all: readonly CrossSlotUse[];
   /** True while uses are recorded, which is while the cluster is unsharded. */
   areKept = false;
@@ -55,6 +59,19 @@ export class CrossSlotUses {
   /** Whether a further use would be recorded. */
   get hasRoom(): boolean {
     return this.all.length < MOST_USES;
+  }
+
+  /** False if some member may have ignored a use for lack of room. */
+  get isComplete(): boolean {
+    if (!this.areKept) return true;
+    const { topology, toldBy } = this.world;
+    const isFull = (peer: number): boolean => (toldBy(peer)?.filter(isRefused).length ?? 0) >= MOST_USES;
+    return this.hasRoom && !topology().peers.some(isFull);
+  }
+
+  /** Returns the uses that shards would refuse with these prefixes. */
+  refused(prefixes = slotPrefixes()): CrossSlotUse[] {
+    return this.all.filter(({ prefix }) => prefix === '' || !keepsTogether(prefixes, prefix));
   }
 
   formed(): void {
@@ -81,9 +98,9 @@ export class CrossSlotUses {
   private add(use: CrossSlotUse): boolean {
     const { all } = this;
     if (!this.areKept) return false;
-    if (all.some(({ command, keys }) => command === use.command && keys === use.keys)) return false;
-    if (!this.hasRoom) return false;
-    this.keep([...all, use]);
+    if (!this.hasRoom || all.some((known) => includes(known, use))) return false;
+    const longer = [...all.filter((known) => !includes(use, known)), use];
+    this.keep(longer.length < MOST_USES ? longer : withSiblingsMerged(longer));
     return true;
   }
 
@@ -91,4 +108,25 @@ export class CrossSlotUses {
     this.all = all;
     this.world.store.putSynced(CROSS_SLOT_ROW, jsonRow(all));
   }
+}
+
+export function namedUses(uses: readonly CrossSlotUse[]): string {
+  const named = uses.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
+  return `${named.join('; ')}${uses.length > NAMED_USES ? '; and more' : ''}`;
+}
+
+function includes(wider: CrossSlotUse, use: CrossSlotUse): boolean {
+  if (wider.command !== use.command) return false;
+  if (wider.prefix === use.prefix) return wider.keys === use.keys;
+  return wider.prefix === forSiblings(use.prefix);
+}
+
+/** Merges the entries that differ only in a queue's name, so that many queues do not fill the record. */
+function withSiblingsMerged(uses: readonly CrossSlotUse[]): CrossSlotUse[] {
+  const merged = uses.map((use) => {
+    const prefix = forSiblings(use.prefix);
+    const wider = { command: use.command, keys: `${prefix}*`, prefix };
+    return uses.some((other) => other !== use && includes(wider, other)) ? wider : use;
+  });
+  return merged.filter((use, i) => merged.findIndex((other) => includes(other, use)) === i);
 }

@@ -2,8 +2,9 @@
 // new ring.
 
 export { AutoSharding, saferReplicas } from './auto-sharding.js';
-export { CROSS_SLOT_ROW, CrossSlotUses } from './cross-slot-uses.js';
+export { CROSS_SLOT_ROW, CrossSlotUses, namedUses } from './cross-slot-uses.js';
 export { forgetMemory } from './forget-votes.js';
+export { forSiblings, keepsTogether } from './kept-together.js';
 export { MigrationTasks } from './migration-tasks.js';
 export { NO_VOTES_YET, RING_VOTES_ROW, readVotes, type Votes } from './ring-acceptor.js';
 export { WAIT } from './ring-changes.js';

@@ -27,6 +27,7 @@ import { putCommands } from './ringkv/put.js';
 import { repairCommands } from './ringkv/repair.js';
 import { ringCommands } from './ringkv/ring.js';
 import { ringChangeCommands } from './ringkv/ring-changes.js';
+import { shardCommand } from './ringkv/shard.js';
 import { siblingCommands } from './ringkv/siblings.js';
 import { stageCommand } from './ringkv/stage.js';
 import { standaloneCommand } from './ringkv/standalone.js';
@@ -75,6 +76,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...ringCommands,
     prefixesCommand,
     ...ringChangeCommands,
+    shardCommand,
     ...hotKeyCommands,
     followCommand,
     stageCommand,

@@ -1,5 +1,6 @@
 // A command on a rule's source also writes the destination, which it does not name.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { setSlotPrefixes } from '../../../cluster/ring/slot.js';
 import type { Command } from '../commands/client-link.js';
 import { LONG_SCRIPT, SCRIPT } from '../commands/long-scripts.js';
 import { grow } from '../growth/cut-scenes.js';
@@ -225,7 +226,7 @@ describe('a rule across slots', () => {
         );
     expect(scene.world.rings.latest!.unsharded).toBe(true);
 
-    expect(scene.ask('RENAME b:sums {a:raw}sums', 'TS.ADD a:raw 1 5', 'KV.SHARD')).toMatch(/^OK 1 OK/);
+    expect(scene.ask('RENAME b:sums {a:raw}sums', 'TS.ADD a:raw 1 5', 'KV.SHARD FORCE')).toBe('OK 1 OK');
     grow(scene.world, 1);
     expect(scene.ask('TS.ADD a:raw 11 1', 'TS.RANGE {a:raw}sums - +')).toBe('11 [[0 5]]');
     scene.expectSound();
@@ -248,6 +249,36 @@ describe('a rule across slots', () => {
     const scene = new SeriesScene(THREE_NODES);
     scene.ask('SELECT 0', ...Array.from({ length: 2500 }, (_, i) => `TS.CREATE other${i}`), ...RULE);
     expect(scene.ask('KV.SHARD')).toContain("('a:raw' to 'b:sums')");
-    expect(scene.ask('SELECT 0', 'DEL b:sums', 'TS.CREATE b:sums', 'KV.SHARD')).toMatch(/^OK 1 OK OK/);
+    expect(scene.ask('SELECT 0', 'DEL b:sums', 'TS.CREATE b:sums', 'KV.SHARD')).not.toContain("'a:raw'");
+  });
+
+  it('gets a prefix from the plan for shards, also if it is only in the data', () => {
+    const scene = new SeriesScene(THREE_NODES);
+    const { world } = scene;
+    onTestFinished(() => setSlotPrefixes(''));
+    const setPrefixes = (prefixes: string): void => {
+      expect(scene.ask(`KV.PREFIXES SET ${prefixes}`)).toBe('OK');
+      world.runFor(1000);
+    };
+    // While its keys share a slot, the rule is not recorded.
+    setPrefixes('a:');
+    scene.ask(...RULE.map((line) => line.replace('b:sums', 'a:sums')));
+    setPrefixes('b:');
+    const fourth = world.addNode({ seeds: world.someMembers() });
+    fourth.start();
+    world.runFor(3000);
+    expect(scene.askAt(fourth, 'GET key')).toMatch(/prefixes have changed.*run ringkv shard,/);
+    expect(scene.askAt(world.nodes[0], 'KV.SHARD CHECK ALL')).toMatch(
+      /slot-prefixes b: a: .*obstacles \[\].*a compaction rule/,
+    );
+  });
+
+  it('is an obstacle if a planned prefix would part its keys', () => {
+    const scene = new SeriesScene(THREE_NODES);
+    scene.ask(...RULE.map((line) => line.replace('b:sums', '{a:raw}sums')), 'SET a:x 1', 'RENAME a:x a:y');
+    scene.world.runFor(1000);
+    expect(scene.ask('KV.SHARD CHECK ALL')).toMatch(
+      /obstacles \[sharding would stop .*'a:raw' to '\{a:raw\}sums'/,
+    );
   });
 });

@@ -287,11 +287,15 @@ export class SimInstance {
     else if (wish.what === 'roll back') control.rollback(done);
   }
 
-  /** Runs `ringkv shard --dynamo` for a waiting node if automatic sharding objects. */
+  /** Runs `ringkv shard`, mostly with `--dynamo`, for a waiting node if automatic sharding objects. */
   shardForNewcomer(): void {
     const { autoSharding, control, node } = this.assembly;
     if (!node.ready || !autoSharding['isFull']) return;
-    if (autoSharding.objection !== null) control.changeMode(false, () => {});
+    if (autoSharding.objection === null) return;
+    // Without new prefixes these nodes would have got shards by themselves.
+    if (node.topology.ring.prefixes !== undefined && this.parts.settings.sharding === 'auto')
+      control.cutIntoShards(autoSharding.shardsWithNewcomers, () => {});
+    else control.changeMode(false, () => {});
   }
 
   private seesRing(): void {

@@ -1,4 +1,3 @@
-import type { CrossSlotUse } from '../../../cluster/membership/index.js';
 import {
   IN_DOUBT,
   KEYS_MOVING,
@@ -8,20 +7,10 @@ import {
   RING_BUSY,
   type RingControl,
   type RingControlDone,
-  saferReplicas,
   WAIT,
 } from '../../../cluster/rebalance/index.js';
-import { modeName, replicasToBe, shardsFor } from '../../../cluster/ring/index.js';
-import { Errors, type ReplyWriter, toWire } from '../../protocol/resp/index.js';
-import {
-  findStoppedRules,
-  type LateReply,
-  type ServerCall,
-  type ServerCommandSpec,
-  type ServerContext,
-  walksOf,
-} from '../../services/call/index.js';
-import { prefixesFor } from '../../services/sharding/index.js';
+import { Errors, toWire } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
@@ -107,43 +96,6 @@ export const MODE = {
   complexity: 'O(1); commands with keys wait for a moment',
 } as const;
 
-const shard: ServerCommandSpec = {
-  ...MODE,
-  name: 'kv.shard',
-  complexity:
-    'O(N) for N keys, which are searched for compaction rules; commands with keys wait for a moment',
-  arity: -1,
-  summary:
-    'Give an unsharded cluster shards, so that it can have more members than replicas. CONSENSUS also converts a cluster in Dynamo mode, and DYNAMO puts an unsharded one into that mode. CHECK only tells what clients have done that would be refused then, and with ALL the number of replicas that survives one more failure',
-  syntax: 'KV.SHARD [CONSENSUS | DYNAMO | CHECK [ALL]]',
-  run(call) {
-    const { argv, reply, server } = call;
-    const withAdvice = argv.length === 3 && argv[2].toUpperCase() === 'ALL';
-    if ((argv.length === 2 || withAdvice) && argv[1].toUpperCase() === 'CHECK')
-      return afterRuleSearch(call, (late, objection) => {
-        check(server, late.reply, withAdvice, objection);
-        late.done();
-      });
-    const kind = argv.length === 2 ? argv[1].toUpperCase() : undefined;
-    if (argv.length > 1 && kind !== 'CONSENSUS' && kind !== 'DYNAMO') return reply.error('ERR syntax error');
-    const warning = warningOf(server.crossSlot.uses.all);
-    const begin: BeginChange = (control, _, done) => {
-      const begun: typeof done = (failure, note) => done(failure, note ?? warning);
-      const { current, table, unsharded, shardsToBe } = control.ring()!;
-      if (kind === 'DYNAMO' && (table !== undefined || shardsToBe !== undefined))
-        return done('only an unsharded cluster can enter Dynamo mode: run KV.UNSHARD first', null);
-      // Converting a sharded cluster moves most of its data, so that needs to be asked for by name.
-      if (kind === 'DYNAMO' || (kind === undefined && !unsharded)) return control.changeMode(false, begun);
-      control.cutIntoShards(table?.length ?? shardsFor(current), begun);
-    };
-    afterRuleSearch(call, (late, objection) => {
-      if (objection === null) return change(call, begin, late);
-      late.reply.error(`ERR ${objection}`);
-      late.done();
-    });
-  },
-};
-
 const unshard: ServerCommandSpec = {
   ...MODE,
   name: 'kv.unshard',
@@ -171,43 +123,8 @@ const replicas: ServerCommandSpec = {
   },
 };
 
-/** Says what sharding does to the recorded commands. Returns null if there are none. */
-function warningOf(all: readonly CrossSlotUse[]): string | null {
-  if (all.length === 0) return null;
-  const commands = [...new Set(all.map(({ command }) => command))].join(', ');
-  return `clients have sent ${commands} with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}`;
-}
-
-/** Defers the reply, and tells `then` whether the data has compaction rules that sharding would stop. */
-function afterRuleSearch(call: ServerCall, then: (late: LateReply, objection: string | null) => void): void {
-  const { server } = call;
-  const late = call.later();
-  if (server.topology()?.unsharded !== true) return then(late, null);
-  findStoppedRules(server, walksOf(call), (error, objection) => {
-    if (error === null) return then(late, objection);
-    late.reply.error(error);
-    late.done();
-  });
-}
-
-/** Programs parse the plain reply, so only `withAdvice` adds fields to it. */
-function check(server: ServerContext, reply: ReplyWriter, withAdvice: boolean, ofRules: string | null): void {
-  const topology = server.topology();
-  if (topology === null) return reply.error(server.formingText());
-  const { all, hasRoom } = server.crossSlot.uses;
-  const objection = server.ring()?.shardingObjection ?? ofRules;
-  reply.value({
-    mode: modeName(topology),
-    'slot-prefixes': toWire(prefixesFor(all, server.settings.values.slotPrefixes)),
-    complete: hasRoom ? 1 : 0,
-    ...(withAdvice && { 'safer-replicas': saferReplicas(replicasToBe(topology.ring, topology.factors[0])) }),
-    ...(objection && { objection }),
-    refused: all.map(({ command, keys, prefix }) => ({ command, keys, prefix })),
-  });
-}
-
 /** `own` is this node's name. */
-type BeginChange = (control: RingControl, own: string, done: RingControlDone) => void;
+export type BeginChange = (control: RingControl, own: string, done: RingControlDone) => void;
 
 /** Starts a ring change with `begin`, and replies with its outcome. */
 export function change(call: ServerCall, begin: BeginChange, late = call.later()): void {
@@ -238,7 +155,6 @@ export const ringChangeCommands: readonly ServerCommandSpec[] = [
   weight,
   move,
   rollback,
-  shard,
   unshard,
   replicas,
 ];

@@ -25,7 +25,7 @@ export {
 export type { Keyspace } from './keyspace.js';
 export { expectKind } from './kind-level.js';
 export { okLater, valueLater } from './late-replies.js';
-export { admitLinks, checkFirstJoin, findStoppedRules, inSlotOf, linksOf, withoutLinks } from './links.js';
+export { admitLinks, checkFirstJoin, inSlotOf, linksOf, withoutLinks } from './links.js';
 export { slotsToFlush } from './master-walks.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
@@ -45,6 +45,7 @@ export {
   type ServerContext,
   type WholeRequest,
 } from './server-call.js';
+export { findObstacles, planSharding, type ShardPlan } from './shard-plan.js';
 export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
 export { type Layout, NEWS_MS, SlotMasters } from './slot-masters.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';

@@ -12,6 +12,8 @@ import type { ServerContext } from './server-call.js';
 
 /** A refusal to shard names at most so many compaction rules. */
 const NAMED_RULES = 10;
+/** A search for compaction rules ends once it has so many. They are a sample from which prefixes are made. */
+const RULES_PER_SEARCH = 1000;
 
 export function linksOf(type: VersionType): DataType['links'] {
   return isKind(type) ? typeOfKind(type).links : undefined;
@@ -54,27 +56,28 @@ export function admitLinks(
   );
 }
 
-/** Searches a node that has all keys. `objection` names the compaction rules that sharding would stop. */
+/** Searches a node that has all keys for the compaction rules that sharding with these slots would stop. */
 export function findStoppedRules(
   server: ServerContext,
   walks: Walks,
-  done: (error: string | null, objection: string | null) => void,
+  slots: (key: string) => number,
+  done: (result: readonly FarLink[] | string) => void,
 ): void {
-  const search = { walks, databases: server.physicalDatabases(), most: NAMED_RULES + 1 };
-  findFarLinks(server.queries.world, search, (result) => {
-    if (typeof result === 'string') done(result, null);
-    else done(null, result.length === 0 ? null : objectionTo(result));
-  });
+  const search = { walks, databases: server.physicalDatabases(), slotOf: slots, most: RULES_PER_SEARCH };
+  findFarLinks(server.queries.world, search, done);
 }
 
 /** A single node follows all links, even if it is set to be sharded. So its first join is what shards it. */
 export function checkFirstJoin(server: ServerContext, done: (objection: string | null) => void): void {
   const { alone, unsharded } = server.topology()!;
   if (!alone || unsharded) return done(null);
-  findStoppedRules(server, server.keyspace.walks(), (error, objection) => done(error ?? objection));
+  findStoppedRules(server, server.keyspace.walks(), slotOf, (result) => {
+    if (typeof result === 'string') done(result);
+    else done(result.length === 0 ? null : objectionTo(result));
+  });
 }
 
-function objectionTo(rules: readonly FarLink[]): string {
+export function objectionTo(rules: readonly FarLink[]): string {
   const named = rules
     .slice(0, NAMED_RULES)
     .map(({ db, from, to }) => `${quoted(from)} to ${quoted(to)}${db === 0 ? '' : ` in database ${db}`}`);

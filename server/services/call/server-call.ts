@@ -6,7 +6,7 @@ import type { HandoffFigures, RepairControl } from '../../../cluster/healing/ind
 import type { Loads } from '../../../cluster/keyspace/index.js';
 import type { FullDisks, MemberView } from '../../../cluster/membership/index.js';
 import type { Availability } from '../../../cluster/node/index.js';
-import type { RingControl, RingFigures } from '../../../cluster/rebalance/index.js';
+import type { AutoSharding, RingControl, RingFigures } from '../../../cluster/rebalance/index.js';
 import type { Level, Topology } from '../../../cluster/ring/index.js';
 import type {
   CollectionType,
@@ -185,6 +185,7 @@ export interface ServerContext {
   readonly vectorMemory: VectorMemory;
   readonly aggregator: Aggregator;
   readonly crossSlot: CrossSlotWatch;
+  readonly autoSharding: Pick<AutoSharding, 'newcomers' | 'shardsWithNewcomers' | 'unlessUsed'>;
   readonly backups: BackupCalls;
   readonly replicas: ReplicaCalls;
   readonly origin: Origin;

@@ -272,7 +272,7 @@ function ring({ server, repair, pace }: InfoSources): InfoFields {
     ring_replicas: topology.factors[0],
     ring_shards: topology.shards,
     ring_shards_led: shardsLed(topology)[topology.self],
-    ring_cross_slot_uses: server.crossSlot.uses.all.length,
+    ring_cross_slot_uses: server.crossSlot.uses.refused().length,
     ring_change: figures.change,
     ring_slots_left: figures.left,
     ring_slots_total: figures.total,

@@ -1,18 +1,14 @@
 // Finds the links between keys of different slots, such as compaction rules, which shards cannot follow.
 
-import type { Walks } from '../../../cluster/keyspace/index.js';
-import { runTask, type Task, wait } from '../../../cluster/long-work.js';
+import type { Task } from '../../../cluster/long-work.js';
 import { ifReadable } from '../../../cluster/replication/index.js';
-import { slotOf } from '../../../cluster/ring/index.js';
 import { LOST_TEXT } from '../../../storage/records/index.js';
 import { chunksOf, NamedElements, visible } from '../../../storage/values/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import { type DataType, dataTypes } from '../data-types/index.js';
 import { refresh } from './majority.js';
-import { Interrupted, type QueryWorld } from './world.js';
-
-const KEYS_PER_SCAN = 1000;
-const INTERRUPTED = 'TRYAGAIN a node has failed or returned while the data was searched for compaction rules';
+import { type KeySurvey, type Page, runSurvey, scanPage } from './survey.js';
+import type { QueryWorld } from './world.js';
 
 export interface FarLink {
   /** The database's number for clients. */
@@ -21,10 +17,7 @@ export interface FarLink {
   readonly to: string;
 }
 
-export interface LinkSearch {
-  readonly walks: Walks;
-  /** The stored database of each number. */
-  readonly databases: readonly number[];
+export interface LinkSearch extends KeySurvey {
   /** The search ends once it has found so many links. */
   readonly most: number;
 }
@@ -35,23 +28,18 @@ export function findFarLinks(
   search: LinkSearch,
   done: (result: readonly FarLink[] | string) => void,
 ): void {
-  function* find(): Task<void> {
-    let result: FarLink[] | string = [];
-    try {
-      for (const type of dataTypes().filter(({ links }) => links !== undefined))
-        for (const db of search.databases.keys()) yield* addLinks(world, search, type, db, result);
-    } catch (error) {
-      if (!(error instanceof Interrupted || error instanceof CommandError)) throw error;
-      result = error instanceof Interrupted ? INTERRUPTED : error.message;
-    }
-    done(result);
+  function* find(): Task<readonly FarLink[]> {
+    const found: FarLink[] = [];
+    for (const type of dataTypes().filter(({ links }) => links !== undefined))
+      for (const db of search.databases.keys()) yield* addLinks(world, search, type, db, found);
+    return found;
   }
-  runTask(find());
+  runSurvey(find(), done);
 }
 
 function* addLinks(
   world: QueryWorld,
-  { walks, databases, most }: LinkSearch,
+  { walks, databases, slotOf, most }: LinkSearch,
   { kind, links }: DataType,
   db: number,
   found: FarLink[],
@@ -68,10 +56,7 @@ function* addLinks(
     return named;
   }
   for (let cursor: number | undefined; cursor !== 0 && found.length < most; ) {
-    const [failure, next, keys] = yield* wait<[string | null, number, readonly string[]]>((resume) =>
-      walks.scan(db, cursor ?? 0, KEYS_PER_SCAN, (...page) => resume(page), { type: kind.number }),
-    );
-    if (failure !== null) throw new CommandError(failure);
+    const [next, keys]: Page = yield* scanPage(walks, db, cursor ?? 0, { type: kind.number });
     cursor = next;
     const far = [...(yield* read(keys, links!.targetsOf))].flatMap(([from, targets]) =>
       targets.filter((to) => slotOf(to) !== slotOf(from)).map((to) => ({ db, from, to })),

@@ -9,8 +9,6 @@ import { patternsOf } from './key-patterns.js';
  * of several slots.
  */
 const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['blmove', 'brpoplpush']);
-/** The most keys of one request from which its key patterns are derived. */
-const MOST_JUDGED = 1000;
 
 interface Transaction {
   readonly queued: readonly QueuedCommand[];
@@ -32,7 +30,9 @@ interface RanStep {
  * `compat-tests/sim/scenarios/ring/growing.test.ts` compares its verdicts with a real sharded cluster.
  */
 export class CrossSlotWatch {
-  constructor(readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'hasRoom' | 'note'>) {}
+  constructor(
+    readonly uses: Pick<CrossSlotUses, 'areKept' | 'hasRoom' | 'isComplete' | 'note' | 'refused'>,
+  ) {}
 
   /** Checks a command that is about to run outside a transaction or script. */
   command(call: QueuedCommand): void {
@@ -62,8 +62,7 @@ export class CrossSlotWatch {
 
   /** Checks a command that has found or stored links from one key to others. */
   links(name: string, key: string, linked: readonly string[]): void {
-    const keys = this.uses.areKept && this.uses.hasRoom ? severalSlots([key, ...linked]) : null;
-    if (keys !== null) this.note(name, keys);
+    if (this.uses.areKept && this.uses.hasRoom) this.noteIfApart(name, [key, ...linked]);
   }
 
   /** A sharded cluster refuses a query by an index in a script. It reads every slot. */
@@ -95,10 +94,15 @@ export class CrossSlotWatch {
   }
 
   private judge(command: QueuedCommand): void {
-    const keys = severalSlots(keysOf(command));
-    if (keys !== null) this.note(command.row.spec.name, keys);
+    this.noteIfApart(command.row.spec.name, keysOf(command));
   }
 
+  private noteIfApart(name: string, keys: readonly string[]): void {
+    const slot = keys.length > 1 ? slotOf(keys[0]) : undefined;
+    if (slot !== undefined && keys.some((key) => slotOf(key) !== slot)) this.note(name, keys);
+  }
+
+  /** It takes all keys, since a prefix that misses one of them does not help. */
   private note(name: string, keys: readonly string[]): void {
     this.uses.note({ command: name.toUpperCase(), ...patternsOf(keys) });
   }
@@ -128,28 +132,8 @@ function keysOf({ row, argv, db }: QueuedCommand): string[] {
   return row.keysOf(argv, db).map(({ key }) => key);
 }
 
-/** Like `namesOf`, but returns null if all keys are in one slot. */
-function severalSlots(keys: readonly string[]): string[] | null {
-  const names: string[] = [];
-  let slot: number | undefined;
-  let hasOtherSlot = false;
-  for (const key of keys) {
-    if (slot === undefined) slot = slotOf(key);
-    else hasOtherSlot ||= slotOf(key) !== slot;
-    if (names.length < MOST_JUDGED || hasOtherSlot) names.push(key);
-    if (names.length >= MOST_JUDGED && hasOtherSlot) break;
-  }
-  return hasOtherSlot ? names : null;
-}
-
-/** Returns the first keys, and one of another slot than the first if those have none. */
 function namesOf(keys: RequestKeys): string[] {
   const names: string[] = [];
-  let hasOtherSlot = false;
-  for (let i = 0; i < keys.count && (i < MOST_JUDGED || !hasOtherSlot); i++) {
-    const { slot, key } = keys.at(i);
-    hasOtherSlot ||= slot !== keys.slot;
-    if (i < MOST_JUDGED || hasOtherSlot) names.push(key);
-  }
+  for (let i = 0; i < keys.count; i++) names.push(keys.at(i).key);
   return names;
 }

@@ -3,5 +3,5 @@
 // that the cluster cannot lose.
 
 export { CrossSlotWatch, keepsToOneSlot } from './cross-slot-watch.js';
-export { prefixesFor } from './key-patterns.js';
+export { patternsOf, prefixesFor, tagIn } from './key-patterns.js';
 export { dynamoWarning, rackWarning, warnOfLayout } from './layout-warnings.js';

@@ -1,5 +1,7 @@
+import fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
-import { setSlotPrefixes, slotOf } from '../../../cluster/ring/slot.js';
+import { keepsTogether } from '../../../cluster/rebalance/index.js';
+import { setSlotPrefixes, slotOf, slotsBy } from '../../../cluster/ring/slot.js';
 import { Settings } from '../../settings/config/settings.js';
 import { patternsOf, prefixesFor } from './key-patterns.js';
 
@@ -28,8 +30,37 @@ it.each([
   expect(patternsOf(keys)).toEqual({ keys: shown, prefix: '' });
 });
 
-it('the setting keeps the widest prefixes, and those that are set', () => {
-  const uses = ['bull:mail:', '', 'bull:', 'rq:'].map((prefix) => ({ command: 'EVAL', keys: '', prefix }));
-  expect(prefixesFor(uses, 'bq:*:')).toBe('bull: rq: bq:*:');
-  expect(prefixesFor([uses[1]], 'bq:*:')).toBe('');
+const usesOf = (prefixes: readonly string[]): { prefix: string }[] => prefixes.map((prefix) => ({ prefix }));
+
+it.each([
+  [['bull:mail:', 'bull:mail:*:', 'bull:sms:'], '', 'bull:*:'],
+  [['bull:mail:', '', 'bull:', 'rq:'], 'bq:*:', 'bq:*: bull: rq:'],
+  [[''], 'bq:*:', 'bq:*:'],
+  [['bull:mail:'], 'bull:', 'bull:'],
+  [['bull:'], 'bull:*: rq:', 'bull: rq:'],
+  // In front, the new prefix would part app:queue1: from app:queue2:.
+  [['app:jobs:'], 'app:queue', 'app:queue app:*:'],
+])('for the uses %j, the prefixes "%s" become "%s"', (uses, given, wanted) => {
+  expect(prefixesFor(usesOf(uses), given)).toBe(wanted);
+});
+
+it('what prefixes are said to keep together has one slot, and further prefixes do not part it', () => {
+  const key = fc
+    .array(fc.constantFrom('a', 'b', 'ab', '1', ':', ':'), { maxLength: 6 })
+    .map((all) => all.join(''));
+  const group = fc.tuple(key, key, key).map(([start, ...ends]) => ends.map((end) => start + end));
+  const groups = fc.array(group, { maxLength: 4 });
+  const usesIn = (all: string[][]): { prefix: string }[] => all.map(patternsOf);
+  fc.assert(
+    fc.property(groups, groups, (early, late) => {
+      const given = prefixesFor(usesIn(early), '');
+      const longer = prefixesFor(usesIn(late), given);
+      for (const keys of [...early, ...late]) {
+        const { prefix } = patternsOf(keys);
+        if (prefix !== '' && (keepsTogether(given, prefix) || keepsTogether(longer, prefix)))
+          expect(new Set(keys.map(slotsBy(longer))).size).toBe(1);
+      }
+    }),
+    { numRuns: 5000 },
+  );
 });

@@ -1,10 +1,13 @@
 import type { CrossSlotUse } from '../../../cluster/membership/index.js';
+import { forSiblings, keepsTogether } from '../../../cluster/rebalance/index.js';
 
 /** The most colon-separated parts in a key pattern. `MOST_CHARS` limits its length. */
 const MOST_PARTS = 3;
 const MOST_CHARS = 40;
 /** The most patterns that are listed for keys without a common prefix. */
 const MOST_PATTERNS = 3;
+/** No prefix is added to a list of this many, because every key of every command is compared with them. */
+const MOST_PREFIXES = 32;
 /** Matches the leading characters that need no escaping in `slot-prefixes`, the log or JSON. */
 const PLAIN = /^[!#-)+-[\]-z|~]*/;
 /** Matches a part of a key that looks like an ID: it contains a digit, or has more than 16 characters. */
@@ -17,7 +20,8 @@ const ID = /\d|^.{17}/;
 export function patternsOf(keys: readonly string[]): Omit<CrossSlotUse, 'command'> {
   const prefix = patternOf(commonStart(keys));
   // A hash tag overrides `slot-prefixes`, so suggest no prefix if a key has one.
-  if (prefix !== '') return { keys: `${prefix}*`, prefix: keys.some(hasTag) ? '' : prefix };
+  if (prefix !== '')
+    return { keys: `${prefix}*`, prefix: keys.some((key) => tagIn(key) !== undefined) ? '' : prefix };
   const starts = new Set<string>();
   for (const key of keys) {
     starts.add(`${patternOf(key.slice(0, key.indexOf(':') + 1 || key.length))}*`);
@@ -27,20 +31,30 @@ export function patternsOf(keys: readonly string[]): Omit<CrossSlotUse, 'command
 }
 
 /**
- * Returns the current `slot-prefixes` value (`given`), extended by the prefixes that keep each of these uses
- * in one slot. Returns an empty string if no use has such a prefix.
+ * Returns the `slot-prefixes` value `given`, extended by the prefixes that keep these uses in one slot. What
+ * `given` keeps together stays so, because no use is recorded for it.
  */
-export function prefixesFor(uses: readonly CrossSlotUse[], given: string): string {
-  const wanted = [...new Set(uses.map(({ prefix }) => forSiblings(prefix)).filter(Boolean))].sort();
-  // The first matching pattern decides a key's slot, so drop prefixes that a shorter one covers.
-  const widest = wanted.filter((one) => !wanted.some((other) => other !== one && one.startsWith(other)));
-  if (widest.length === 0) return '';
-  return [...new Set([...widest, ...given.split(' ')])].join(' ').trim();
-}
-
-/** Makes the prefix of one queue, `bull:mail:`, fit the next one too. Each still gets a slot of its own. */
-function forSiblings(prefix: string): string {
-  return prefix.replace(/(?<=:)[^:]+:$/, '*:');
+export function prefixesFor(uses: readonly Pick<CrossSlotUse, 'prefix'>[], given: string): string {
+  let list = given.split(' ').filter(Boolean);
+  const keeps = (patterns: readonly string[], start: string): boolean =>
+    keepsTogether(patterns.join(' '), start);
+  const kept = list.filter((start) => keeps(list, start));
+  const depth = (start: string): number => start.split(':').length;
+  const starts = [...new Set(uses.map(({ prefix }) => prefix))].filter(Boolean).sort();
+  // A wide prefix comes first, since it may serve the narrower ones too.
+  for (const start of starts.sort((a, b) => depth(a) - depth(b))) {
+    const longer = [forSiblings(start), start].flatMap((added) => [
+      [...list, added],
+      [added, ...list.filter((other) => !keeps([added], other))],
+    ]);
+    const fit = [list, ...(list.length < MOST_PREFIXES ? longer : [])].find((patterns) =>
+      [start, ...kept].every((each) => keeps(patterns, each)),
+    );
+    if (fit === undefined) continue;
+    list = fit;
+    kept.push(start);
+  }
+  return list.join(' ');
 }
 
 function commonStart(keys: readonly string[]): string {
@@ -70,6 +84,9 @@ function patternOf(start: string): string {
   return pattern;
 }
 
-function hasTag(key: string): boolean {
-  return /^[^{]*\{[^}]+\}/.test(key);
+/** Returns the text of the key's {hash tag}. */
+export function tagIn(key: string): string | undefined {
+  const open = key.indexOf('{');
+  const close = open < 0 ? -1 : key.indexOf('}', open + 1);
+  return close > open + 1 ? key.slice(open + 1, close) : undefined;
 }

@@ -131,6 +131,11 @@ describe('advice', () => {
     expect(adviceOn(cluster(four({}), { phase: 'joint', change })).map(({ title }) => title)).toEqual(titles);
   });
 
+  it('gives the command that lets a waiting node join', () => {
+    const joinObjection = 'setting sharding is no: run ringkv shard, which overrules the setting';
+    expect(adviceOn(cluster(four({}), { joinObjection }))[0].commands).toEqual(['ringkv shard --host a']);
+  });
+
   it('quotes any node name as one shell word', () => {
     const [{ commands }] = adviceOn(
       cluster([member('a'), member('b'), member("c'$(ls)", { state: 'down' })]),

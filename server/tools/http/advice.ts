@@ -86,9 +86,15 @@ const stuck: Rule = (facts) => {
   };
 };
 
-const closed: Rule = ({ ring: { joinObjection } }) => {
+const closed: Rule = (facts) => {
+  const { joinObjection } = facts.ring;
   if (joinObjection === undefined) return undefined;
-  return { gravity: 'warning', title: 'No node can join', text: `The ${joinObjection}.`, commands: [] };
+  return {
+    gravity: 'warning',
+    title: 'No node can join',
+    text: `The ${joinObjection.replace(/^a /, '')}.`,
+    commands: joinObjection.includes('run ringkv shard') ? [`ringkv shard${at(facts)}`] : [],
+  };
 };
 
 /** Matches the ring changes that only change the sharding, and move no slot. */

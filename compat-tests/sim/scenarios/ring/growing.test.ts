@@ -98,11 +98,11 @@ describe('a further node', () => {
     world.form();
     const fourth = join(world);
     expect(whyWaits(world, fourth)).toMatch(
-      /\(EVAL on job:\* queue\*\).*ringkv replicas 5;.*run ringkv shard,/,
+      /\(EVAL on job:\* queue\*\).*: on a member, run ringkv shard,.*ringkv replicas 5$/,
     );
     const [first] = world.nodes;
     if (mode === 'unsharded') first.instance!.changeRing({ what: 'replicas', count: 5 });
-    else expect(send(world, first, ['KV.SHARD', 'CONSENSUS'])[0]).toMatch(/sent EVAL .* will refuse: /);
+    else expect(send(world, first, ['KV.SHARD', 'CONSENSUS', 'FORCE'])).toEqual(['OK']);
     expect(settles(world)).toBe(mode);
     expect(send(world, fourth, ['GET', 'queue'])).toEqual(['x']);
     expect(String(send(world, fourth, ['RENAME', 'job:1', 'done'])[0])).toContain(renamed);
@@ -163,10 +163,10 @@ describe('a further node', () => {
     for (const node of world.nodes) node.crash();
     world.form();
     const fourth = join(world);
-    expect(whyWaits(world, fourth)).toMatch(/^CLUSTERDOWN .*\(RENAME on jobs:mail:\*:\*\).*shard --check$/);
-    expect(send(world, world.nodes[0], ['KV.SHARD'])).toEqual([
-      'OK, but clients have sent RENAME with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}',
-    ]);
+    expect(whyWaits(world, fourth)).toMatch(
+      /^CLUSTERDOWN .*\(RENAME on jobs:mail:\*:\*\).*run ringkv shard,/,
+    );
+    expect(send(world, world.nodes[0], ['KV.SHARD', 'FORCE'])).toEqual(['OK']);
     expect(settles(world)).toBe('sharded');
     expect(send(world, fourth, ['GET', RENAME[2]])).toEqual(['x']);
     expect(world.nodes.flatMap(({ instance }) => instance!.assembly.crossSlotUses.all)).toEqual([]);
@@ -186,6 +186,88 @@ describe('a further node', () => {
     const world = cluster(5, 3, { sharding: 'no' });
     expect(whyWaits(world, join(world))).toMatch(/setting sharding is no on n1:1, n2:1, n3:1/);
     expect(modes(world)).toBe('unsharded');
+  });
+});
+
+describe('KV.SHARD', () => {
+  it.each(['', 'CONSENSUS', 'DYNAMO'])('%s is refused on every node for a recorded command', (word) => {
+    const world = cluster(9, 3, AUTO);
+    const command = `KV.SHARD ${word}`.trim().split(' ');
+    send(world, world.nodes[1], ['SET', RENAME[1], 'x'], RENAME);
+    world.runFor(1000);
+    for (const node of world.nodes)
+      expect(errorIn(send(world, node, command))).toMatch(/^ERR .*\(RENAME on jobs:mail:\*:\*\).*FORCE$/);
+    expect(world.rings.latest!.epoch).toBe(1);
+    expect(send(world, world.nodes[0], [...command, 'FORCE'])).toEqual(['OK']);
+    expect(settles(world)).toBe('sharded');
+  });
+
+  it.each([
+    ['CONSENSUS', 'unsharded'],
+    ['FORCE', 'sharded'],
+  ])('%s with a command that comes between its check and the switch leaves the cluster %s', (word, mode) => {
+    const world = cluster(4, 3, AUTO);
+    const [first, , last] = world.nodes;
+    const { control } = first.instance!.assembly;
+    const { cutIntoShards } = control;
+    control.cutIntoShards = (...all) => {
+      last.instance!.assembly.crossSlotUses.note({ command: 'RENAME', keys: 'a*', prefix: 'a' });
+      cutIntoShards.apply(control, all);
+    };
+    expect(send(world, first, ['KV.SHARD', word])).toEqual(['OK']);
+    expect(settles(world)).toBe(mode);
+  });
+
+  const check = (world: SimWorld): string =>
+    JSON.stringify(send(world, world.nodes[0], ['KV.SHARD', 'CHECK', 'ALL']));
+  const touch = (...keys: string[]): Command => ['EVAL', TOUCH, String(keys.length), ...keys, ...keys];
+
+  it('plans one prefix for more queues than the record has entries', () => {
+    const world = cluster(10, 3, AUTO);
+    for (const [i, name] of [...'abcdefghijklmnopqrstuvwxyz'].entries())
+      send(world, world.nodes[i % 3], touch(`bull:${name}:wait`, `bull:${name}:meta`));
+    world.runFor(1000);
+    expect(check(world)).toMatch(/"slot-prefixes","bull:\*:","complete",1,.*"obstacles",\[\]/);
+  });
+
+  it.each<[string, Command[], RegExp]>([
+    ['keys without a common start', [touch('orders:1', 'stock:5')], /EVAL on orders:\* stock:\*: no slot/],
+    [
+      'a key with a hash tag, also behind a use with the same names',
+      [touch('q:a', 'q:b'), touch('q:{a}', 'q:{b}')],
+      /EVAL on q:\*: no slot prefix helps/,
+    ],
+    [
+      'one key among thousands that lacks their prefix',
+      [touch(...Array.from({ length: 2000 }, (_, i) => `q:${i}`), 'other')],
+      /no slot prefix helps/,
+    ],
+    [
+      'a key that would leave those which have it as their hash tag',
+      [touch('user:a', 'user:b'), touch('user:c', '{user:c}cart')],
+      /'user:' would take 'user:c' out of the slot of '\{user:c\}cart'/,
+    ],
+    ['a flush in a script', [['EVAL', "redis.call('flushdb')", '0']], /EVAL with a flush: send/],
+    ['a full record', [...'abcdefghijklmnop'].map((name) => touch(`${name}:x`, `${name}:y`)), /is full/],
+  ])('CHECK names the obstacle of %s', (_, commands, obstacle) => {
+    const world = cluster(11, 3, AUTO);
+    send(world, world.nodes[1], ...commands);
+    world.runFor(1000);
+    expect(check(world).split('"obstacles"')[1]).toMatch(obstacle);
+  });
+
+  it.each([
+    [10, /"warnings",\["the keys that begin with 'app:' are 95 % of all keys/],
+    [300, /"warnings",\[\]/],
+  ])('CHECK judges a prefix of 202 keys beside %i others', (others, warning) => {
+    const world = cluster(12, 3, AUTO);
+    const fill = (start: string, length: number): Command => [
+      'MSET',
+      ...Array.from({ length }, (_, i) => [`${start}${i}`, 'x']).flat(),
+    ];
+    send(world, world.nodes[0], fill('app:', 200), fill('other:', others), touch('app:a', 'app:b'));
+    world.runFor(1000);
+    expect(check(world)).toMatch(warning);
   });
 });
 

@@ -1,0 +1,27 @@
+// Judges `slot-prefixes` by the pattern of a recorded use, since the record holds no keys.
+
+import { prefixOf } from '../ring/index.js';
+
+/** Stands for the text that a `*` has replaced. No pattern has this character. */
+const ANY_TEXT = ' ';
+
+/**
+ * Whether `prefixes` give one slot to all keys without a hash tag that share a start of the form `start`. In
+ * doubt the answer is no.
+ */
+export function keepsTogether(prefixes: string, start: string): boolean {
+  const sample = start.replaceAll('*', ANY_TEXT);
+  const [lead] = start.split('*');
+  for (const pattern of prefixes.split(' ').filter(Boolean)) {
+    if (prefixOf(sample, pattern) !== '') return true;
+    // The first matching pattern decides, and this one may match beyond the shared start.
+    const [itsLead] = pattern.split('*');
+    if (lead.startsWith(itsLead) || itsLead.startsWith(lead)) return false;
+  }
+  return false;
+}
+
+/** Makes the prefix of one queue, `bull:mail:`, fit the next one too. Each still gets a slot of its own. */
+export function forSiblings(prefix: string): string {
+  return prefix.replace(/(?<=:)[^:]+:$/, '*:');
+}
