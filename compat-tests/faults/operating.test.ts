@@ -34,6 +34,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'Large requests',
   ],
   'full-cluster.test.ts carries it out': ['Full disks'],
+  'sharding.test.ts carries it out': ['Obstacles to sharding', 'Slot prefixes'],
   'table-copy.test.ts has the data for it': ['A node copies table files'],
   'other programs take the steps of Upgrading, Growing and Shrinking': [
     'Under a supervisor',

@@ -5,7 +5,7 @@ import { parseReply } from '../differential/reply-tree.js';
 import { KEYS } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster } from '../harness/servers.js';
 import { openSmartClient, type SmartClientName } from '../harness/smart-clients.js';
-import { settles } from '../harness/waiting.js';
+import { becomes, settles } from '../harness/waiting.js';
 import { QUICK_MOVES } from '../workload/workload.js';
 
 let cluster: RingCluster;
@@ -74,7 +74,7 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
       ({ text }) => /no node can join.*EVAL/.test(text),
     );
     expect(status.text).toMatch(/, unsharded\nno node can join: .*\(EVAL on queue:mail:\*[;)]/);
-    expect(status.text).toMatch(/ringkv replicas 5;.*run ringkv shard,/);
+    expect(status.text).toMatch(/: on a member, run ringkv shard,.*ringkv replicas 5$/m);
     const check = await settles(
       () => ringkv('shard', '--check'),
       ({ text }) => text.includes('EVAL'),
@@ -82,14 +82,41 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
     expect(check.text).toContain('`ringkv replicas 5`');
     expect(check.text).not.toContain('MSET');
     expect(check.code).toBe(3);
-    expect(check.text).toMatch(/^EVAL +queue:mail:\* +queue:mail:$.*slot-prefixes "queue:\*:"/ms);
-    expect(await ringkv('shard')).toMatchObject({
-      code: 0,
-      text: expect.stringMatching(/one leader for each shard\n$/),
+    expect(check.text).toMatch(/^EVAL +queue:mail:\* +queue:\*:$.*slot-prefixes "queue:\*:"/ms);
+    expect(check.text).toMatch(/^- set slot-prefixes "queue:\*:": 1 key moves.*^- let [\d.:]+ join/ms);
+
+    expect(await cluster.nodes[0].command('RENAME', 'job:7', 'done:7')).toBe('+OK\r\n');
+    const obstacle = /^- shards refuse RENAME on done:\* job:\*: no slot prefix helps/m;
+    await settles(
+      () => ringkv('shard', '--check'),
+      ({ text }) => obstacle.test(text),
+    );
+    expect(JSON.parse((await ringkv('shard', '--check', '--json')).text)).toMatchObject({
+      slotPrefixes: 'queue:*:',
+      move: { keys: 1 },
+      obstacles: [expect.stringContaining('RENAME')],
     });
+    for (const flags of [[], ['--consensus'], ['--dynamo']])
+      expect(await ringkv('shard', ...flags)).toEqual({ code: 1, text: expect.stringMatching(obstacle) });
+    expect(await ringkv('prefixes')).toEqual({ code: 0, text: 'slot-prefixes ""\n' });
+
+    expect((await ringkv('prefixes', 'queue:', 'rq:')).text).toMatch(
+      /^1 key moves.*\nslot-prefixes "queue: rq:"\n$/s,
+    );
+    for (const node of cluster.nodes) await becomes(node, ['INFO', 'everything'], /ring_cross_slot_uses:1\r/);
+    expect(await ringkv('prefixes', '{')).toMatchObject({ code: 1 });
+    expect((await ringkv('prefixes', '')).text).toMatch(/ drops "queue: rq:"\n.*\nslot-prefixes ""\n$/);
+
+    expect(await ringkv('shard', '--force')).toMatchObject({
+      code: 0,
+      text: expect.stringMatching(/^--force overrules.*RENAME.*"queue:\*:".*one leader for each shard\n$/s),
+    });
+    expect((await ringkv('status')).text).toMatch(/^4 of 4 nodes up.*stable/);
     const fourth = await joining;
     expect(await fourth.command('GET', 'queue:mail:7')).toBe('$3\r\njob\r\n');
+    expect(await fourth.command('EVAL', script, '1', 'queue:mail:id', '8')).toBe('+OK\r\n');
     expect(await fourth.command('RENAME', 'queue:mail:7', 'done')).toMatch(/^-CROSSSLOT/);
+    expect(await ringkv('shard')).toMatchObject({ code: 0 });
     expect(await ringkv('unshard')).toMatchObject({
       code: 1,
       text: expect.stringMatching(/at most 3 members/),

@@ -1,24 +1,21 @@
 import { type Command, Option } from 'commander';
+import type { OperatorOptions } from './change.js';
 import type { NodeAddress } from './node-link.js';
 import {
   backUpTo,
-  checkSharding,
-  cutIntoShards,
-  enterDynamoMode,
   exportAll,
   leave,
-  type OperatorOptions,
   remove,
   rollBack,
   setReplicas,
   setWeight,
-  shard,
   showRing,
   showStatus,
-  unshard,
 } from './operator.js';
 import { addLoginOptions, addressOf, type LoginGiven } from './port-options.js';
+import { prefixes } from './prefixes.js';
 import { addRetentionOptions, type RetentionGiven } from './retention-options.js';
+import { checkSharding, shard, unshard } from './shard.js';
 
 /** Adds the CLI commands that operate on a running node, such as `status`, `leave` and `backup`. */
 export function addOperatorCommands(
@@ -93,7 +90,7 @@ export function addOperatorCommands(
 function addShardingCommands(change: (usage: string, description: string) => Command): void {
   change(
     'shard',
-    'give an unsharded cluster shards, so that it can have more members than replicas; the keys of a script must then share a slot',
+    'give an unsharded cluster shards, and let waiting nodes join; it first sets the slot prefixes that keep scripts and compaction rules working, and changes nothing if something would break',
   )
     .option('--consensus', 'also give shards to a cluster in Dynamo mode, in which most data then moves')
     .addOption(
@@ -102,15 +99,20 @@ function addShardingCommands(change: (usage: string, description: string) => Com
         'put an unsharded cluster into Dynamo mode instead, which can lose acknowledged writes',
       ).conflicts('consensus'),
     )
+    .option('--force', 'shard even if recorded commands or compaction rules will stop working', false)
+    .addOption(new Option('--keep-prefixes', 'set no slot prefixes').default(false).conflicts('check'))
     .option(
       '--check',
-      'change nothing; list the commands that clients have sent and a sharded cluster would refuse (exit code 3 if there are any)',
+      'change nothing; show what would be done, and every obstacle (exit code 3 if the cluster needs prefixes or has an obstacle)',
     )
     .action((options) => {
       if (options.check) return checkSharding(optionsOf(options));
-      if (options.dynamo) return enterDynamoMode(optionsOf(options));
-      return (options.consensus ? cutIntoShards : shard)(optionsOf(options));
+      return shard(optionsOf(options), options);
     });
+  change(
+    'prefixes [patterns...]',
+    'show the slot prefixes, or replace them in an unsharded cluster; "" removes all',
+  ).action((patterns, options) => prefixes(optionsOf(options), patterns));
   change(
     'unshard',
     'make the cluster unsharded: every node holds all keys, and any command, script or transaction may use any keys (needs no more members than replicas)',

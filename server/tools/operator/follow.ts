@@ -1,17 +1,20 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { Unreachable } from '../../protocol/link/index.js';
+import { type Reply, Unreachable } from '../../protocol/link/index.js';
 import { addressOfMember, type NodeAddress, NodeLink } from './node-link.js';
-import { onAny } from './patience.js';
+import { isPassing as isPassingReply, onAny, patiently } from './patience.js';
 import { type RingView, ringView } from './ring-view.js';
 import { progressLine } from './tables.js';
 
-const LOOK_EVERY_MS = 500;
+export const LOOK_EVERY_MS = 500;
 /**
  * The interval of progress lines when the output is JSON or not a terminal. A new phase is printed at once.
  */
 const LINE_EVERY_MS = 5000;
 /** How long `RingWatch.look` keeps retrying while no member can answer. */
 const SILENCE_MS = 60_000;
+
+/** Matches the refusal of a change that needs all members. A supervisor soon starts a dead node again. */
+const MEMBER_IS_DOWN = /^ERR \S+ is not up: /;
 
 /** A callback that receives each polled state of the ring, to show progress. */
 export type Watcher = (view: RingView) => void;
@@ -52,6 +55,25 @@ export class RingWatch {
       if (view.phase === 'stable') return view;
       await pause(LOOK_EVERY_MS);
     }
+  }
+
+  /**
+   * Sends a request that may be repeated, to the first member that can be reached. Its replies may take any
+   * time. It is repeated while it fails for a passing cause, of which `waits` is told.
+   */
+  request(send: (link: NodeLink) => Promise<Reply>, waits: (cause: string) => void): Promise<Reply> {
+    const sendTo = async (address: NodeAddress): Promise<Reply> => {
+      const link = await NodeLink.open(address, 0);
+      return send(link).finally(() => link.close());
+    };
+    return patiently(
+      () => onAny([this.first, ...this.others], sendTo, isPassing),
+      (error) => {
+        const passes = isPassing(error) || isPassingReply(error) || MEMBER_IS_DOWN.test(error.message);
+        if (passes) waits(error.message.replace(/^[A-Z]+ /, ''));
+        return passes;
+      },
+    );
   }
 
   close(): void {

@@ -1,6 +1,8 @@
 import { createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { cutIntoShards, enterDynamoMode, leave, type OperatorOptions, remove, rollBack } from './operator.js';
+import type { OperatorOptions } from './change.js';
+import { leave, remove, rollBack } from './operator.js';
+import { shard } from './shard.js';
 
 /** A reply in RESP2; a text is a status or an error. */
 type Told = string | number | readonly Told[];
@@ -32,15 +34,18 @@ afterEach(() => {
 function bytes(told: Told): string {
   if (typeof told === 'number') return `:${told}\r\n`;
   return typeof told === 'string'
-    ? `${/^[-+]/.test(told) ? '' : '+'}${told}\r\n`
+    ? `${/^[-+$]/.test(told) ? '' : '+'}${told}\r\n`
     : `*${told.length}\r\n${told.map(bytes).join('')}`;
 }
 
 /** A node that answers so; null: it ends. */
-async function node(answer: (command: string) => Told | null): Promise<number> {
+async function node(answer: (command: string, words: readonly string[]) => Told | null): Promise<number> {
   const server = createServer((socket) => {
     socket.on('data', (sent) => {
-      const told = answer(/\r\n(KV\.\w+)/.exec(String(sent))![1]);
+      const [command, ...words] = String(sent)
+        .split('\r\n')
+        .filter((_, i) => i > 0 && i % 2 === 0);
+      const told = answer(command, words);
       if (told !== null) return void socket.write(bytes(told));
       server.close();
       socket.destroy();
@@ -94,9 +99,7 @@ it('a request is repeated if the ring does not show its outcome', async () => {
 
 // Each pair has `shards` and `shards-to-be`: at first, and after each request.
 it.each([
-  ['cuts an unsharded cluster', '1,1 4,4', /^the cluster is sharded.*\nexit 0$/],
   ['waits for the move and for the switch', '0,0 0,4 4,4', /most of the data moves.*is sharded.*exit 0$/s],
-  ['tells that the cut was rolled back', '1,1 1,1', /the change was rolled back.*\nexit 1$/],
   ['tells that the move was rolled back', '0,0 0,0', /the change was rolled back.*\nexit 1$/],
   ['tells that the switch was rolled back', '0,0 0,4 0,4', /the slots have moved, but.*\nexit 1$/],
 ])('ringkv shard --consensus %s', async (_, pairs, expected) => {
@@ -108,22 +111,129 @@ it.each([
     rings.shift();
     return 'OK';
   });
-  await cutIntoShards(asking(port));
+  await shard(asking(port), { consensus: true });
   expect(printed).toMatch(expected);
 });
 
 it('ringkv shard --consensus asks for an upgrade of a node that knows no shards', async () => {
-  await cutIntoShards(asking(await node(() => LEFT)));
+  await shard(asking(await node(() => LEFT)), { consensus: true });
   expect(printed).toMatch(/upgrade all nodes first\nexit 1$/);
 });
 
-it('ringkv shard --dynamo fails if the cluster gets shards meanwhile', async () => {
-  let kind: Told[] = ['mode', 'unsharded'];
-  const port = await node((command) => {
-    if (command === 'KV.RING') return [...LEFT, ...kind];
-    kind = ['mode', 'sharded', 'serial-writes', 1];
-    return 'OK';
+/** An unsharded cluster. Each check finds the next of `plans`, and each KV.SHARD has the next of `outcomes`. */
+async function unsharded(plans: Told[][], outcomes: string[], prefixes = ['']): Promise<[number, string[]]> {
+  const changes: string[] = [];
+  let isSharded = false;
+  const port = await node((command, words) => {
+    const kind = isSharded ? ['sharded', 'serial-writes', 1, 'shards', 4] : ['unsharded', 'shards', 1];
+    if (command === 'KV.RING') return [...LEFT, 'mode', ...kind];
+    if (command === 'KV.PREFIXES' && words.length === 0) {
+      const pending = prefixes.length > 1 ? prefixes.pop()! : '$-1';
+      return ['prefixes', prefixes[0], 'pending', pending, 'moved', 0];
+    }
+    if (command === 'KV.PREFIXES' && words[0] === 'CHECK') return ['keys', 1200, 'seconds', 2];
+    if (words[0] === 'CHECK') {
+      if (prefixes.length > 1) changes.push('a check during a change');
+      const plan = plans.length > 1 ? plans.shift()! : plans[0];
+      return ['mode', ...kind, 'refused', [], 'slot-prefixes', '', 'obstacles', [], ...plan];
+    }
+    changes.push([command, ...words].join(' '));
+    if (command === 'KV.PREFIXES') prefixes = [words[1], words[1]];
+    const outcome = command === 'KV.SHARD' ? (outcomes.shift() ?? 'rolled back') : 'OK';
+    isSharded = command === 'KV.SHARD' && outcome === 'OK';
+    return outcome === 'rolled back' ? 'OK' : outcome;
   });
-  await enterDynamoMode(asking(port));
-  expect(printed).toMatch(/did not take effect.*\nexit 1$/);
+  return [port, changes];
+}
+
+const [NEEDS_A, NEEDS_B] = ['a:', 'a: b:'].map((prefixes) => ['slot-prefixes', prefixes]);
+const BLOCKED = ['obstacles', ['it breaks']];
+const REFUSED = '-ERR the cluster stays unsharded: shards refuse';
+const [SET_A, SET_B, CUT] = ['KV.PREFIXES SET a:', 'KV.PREFIXES SET a: b:', 'KV.SHARD CONSENSUS'];
+
+it.each<[string, Parameters<typeof shard>[1], Told[][], string[], string[], RegExp]>([
+  [
+    'sets the prefixes first',
+    {},
+    [NEEDS_A],
+    ['OK'],
+    [SET_A, CUT],
+    /"a:": 1,200 keys move in about 2 s.*exit 0$/s,
+  ],
+  [
+    'changes nothing for an obstacle',
+    {},
+    [[...NEEDS_A, ...BLOCKED]],
+    [],
+    [],
+    /it breaks.*unchanged\nexit 1$/s,
+  ],
+  [
+    'overrules it',
+    { force: true },
+    [[...NEEDS_A, ...BLOCKED], BLOCKED],
+    ['OK'],
+    [SET_A, `${CUT} FORCE`],
+    /exit 0$/,
+  ],
+  [
+    'adds a prefix for a late command',
+    {},
+    [NEEDS_A, NEEDS_B],
+    [REFUSED, 'OK'],
+    [SET_A, CUT, SET_B, CUT],
+    /exit 0$/,
+  ],
+  [
+    'names a late obstacle',
+    {},
+    [NEEDS_A, BLOCKED],
+    ['rolled back'],
+    [SET_A, CUT],
+    /it breaks.*now has slot-prefixes "a:"\nexit 1$/s,
+  ],
+  [
+    'waits for a member',
+    {},
+    [[]],
+    ['-ERR b:2 is not up: it', 'OK'],
+    [CUT, CUT],
+    /waiting: b:2 is not up.*exit 0$/s,
+  ],
+  ['keeps the prefixes', { keepPrefixes: true }, [NEEDS_A], [], [], /need slot-prefixes "a:".*exit 1$/s],
+  [
+    'keeps them by force',
+    { keepPrefixes: true, force: true },
+    [NEEDS_A],
+    ['OK'],
+    [`${CUT} FORCE`],
+    /exit 0$/,
+  ],
+  [
+    'keeps an index from Dynamo mode',
+    { dynamo: true, force: true },
+    [[...NEEDS_A, 'indexes', ['i']]],
+    [],
+    [],
+    /cannot search.*\nexit 1$/,
+  ],
+  [
+    'fails if shards come instead',
+    { dynamo: true },
+    [[]],
+    ['OK'],
+    ['KV.SHARD DYNAMO'],
+    /did not take effect.*\nexit 1$/,
+  ],
+])('ringkv shard %s', async (_, choices, plans, outcomes, changes, text) => {
+  const [port, sent] = await unsharded(plans, outcomes);
+  await shard(asking(port), choices);
+  expect(printed).toMatch(text);
+  expect(sent).toEqual(changes);
+});
+
+it('ringkv shard first follows the change of prefixes that an interrupted run has begun', async () => {
+  const [port, sent] = await unsharded([[]], ['OK'], ['a:', 'a:', 'a:']);
+  await shard(asking(port), {});
+  expect([sent, printed]).toEqual([[CUT], expect.stringMatching(/exit 0$/)]);
 });

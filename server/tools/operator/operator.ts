@@ -2,55 +2,11 @@ import { once } from 'node:events';
 import { createWriteStream, fstatSync } from 'node:fs';
 import { commandBytes } from '../../protocol/link/index.js';
 import type { BackupOptions } from './backup.js';
-import { progressTo, RingWatch } from './follow.js';
+import { change, type OperatorOptions, say, told, type Wanted } from './change.js';
+import { RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
-import { type NodeAddress, NodeLink } from './node-link.js';
-import { hasShards, isDynamo, type RingView, ringView } from './ring-view.js';
-import { DYNAMO_WEAKENS, shardCheck, shardCheckText } from './shard-check.js';
+import type { RingView } from './ring-view.js';
 import { ringText, statusText, toleranceText } from './tables.js';
-
-/**
- * The exit code of `ringkv shard --check` when clients have sent commands that a sharded cluster would
- * refuse.
- */
-/** `KV.SHARD` walks all keys before it replies, so its link has no timeout. */
-const WAITS_FOR_WALK = 0;
-const EXIT_WOULD_REFUSE = 3;
-
-const TAKEN_BACK = 'an operator rolled the change back';
-const MOST_DATA_MOVES =
-  'slots first move to the nodes of their shards: with more nodes than replicas, most of the data moves, and the disks need room for old and new copies. Clients are served meanwhile, and `ringkv rollback` cancels the move';
-
-/** The options of an operator command: the node to contact, the output format, and whether to wait. */
-export interface OperatorOptions extends NodeAddress {
-  /** If true, the command prints JSON instead of text. */
-  readonly json: boolean;
-  /** If true, a command that changes the ring waits until the change has finished. */
-  readonly wait: boolean;
-}
-
-/**
- * A requested ring change. `command` starts it, `title` is printed on success, and `holds` tests whether it
- * has taken effect. `holds` is undefined if the ring's state cannot show that.
- */
-interface Wanted {
-  readonly command: readonly string[];
-  readonly title: string;
-  readonly holds: ((view: RingView) => boolean) | undefined;
-  /** Returns true if this change has finished, even though a later change is already in progress. */
-  readonly isOver?: (view: RingView) => boolean;
-  /** The explanation to print if the change ends without taking effect. */
-  readonly undone?: string;
-  /**
-   * Describes the consequences of the change. The text is printed as soon as the change begins, while it can
-   * still be rolled back.
-   */
-  readonly effect?: (view: RingView) => string;
-  /** A text to print before the change is requested. */
-  readonly warning?: string;
-  /** Returns the second change, if the request takes two and the ring shows that the first has succeeded. */
-  readonly next?: (view: RingView) => Wanted | undefined;
-}
 
 /** Runs `ringkv status`. */
 export function showStatus(options: OperatorOptions): Promise<void> {
@@ -109,100 +65,6 @@ export function rollBack(options: OperatorOptions): Promise<void> {
     title: 'the change is rolled back',
     holds: undefined,
   }));
-}
-
-const NO_SHARDS = 'has no shards: see ringkv shard --consensus';
-
-/** Runs `ringkv unshard`. */
-export function unshard(options: OperatorOptions): Promise<void> {
-  return change(options, () => modeChange('unsharded', 'KV.UNSHARD'));
-}
-
-/** Runs `ringkv shard`. A cluster that is sharded already keeps its kind. */
-export function shard(options: OperatorOptions): Promise<void> {
-  return change(options, (before) => {
-    if (before.mode === 'unsharded' || hasShards(before)) return shardsChange(before);
-    return {
-      ...modeChange('sharded', 'KV.SHARD'),
-      title: `the cluster is sharded already, but ${NO_SHARDS}`,
-    };
-  });
-}
-
-/** Runs `ringkv shard --dynamo`. */
-export function enterDynamoMode(options: OperatorOptions): Promise<void> {
-  return change(options, (before) => {
-    if (before.serialWrites || (before.shardsToBe ?? 0) > 1)
-      throw new Error('only an unsharded cluster can enter Dynamo mode: run `ringkv unshard` first');
-    return {
-      ...modeChange('sharded', 'KV.SHARD', 'DYNAMO'),
-      ...(before.mode === 'unsharded' && before.members.length > 1 && { effect: () => DYNAMO_WEAKENS }),
-      title: 'the cluster is in Dynamo mode',
-      holds: isDynamo,
-    };
-  });
-}
-
-function modeChange(mode: 'sharded' | 'unsharded', ...command: string[]): Wanted {
-  return {
-    command,
-    title: `the cluster is ${mode}`,
-    holds: (view) => view.mode === mode,
-    // The ring may not become stable in between: a node that was waiting for this change starts joining at
-    // once.
-    isOver: (view) => view.mode === mode && view.phase !== 'clearing',
-    undone: 'the change was rolled back, since a member was down or took too long; try again',
-  };
-}
-
-/** Runs `ringkv shard --consensus`. */
-export function cutIntoShards(options: OperatorOptions): Promise<void> {
-  return change(options, shardsChange);
-}
-
-function shardsChange({ shards, shardsToBe, members }: RingView): Wanted {
-  if (shards === undefined)
-    throw new Error('this node runs a version before 0.26.0, which knows no shards: upgrade all nodes first');
-  const cut: Wanted = {
-    command: ['KV.SHARD', 'CONSENSUS'],
-    title: 'the cluster is sharded, with one leader for each shard',
-    holds: hasShards,
-    isOver: (view) => hasShards(view) && view.phase !== 'clearing',
-    undone:
-      'the change was rolled back, by an operator or since a member was down or took too long; try again',
-  };
-  const afterMove: Wanted = {
-    ...cut,
-    undone:
-      'the slots have moved, but the switch to shards was rolled back; the cluster tries it again by itself while all nodes are up',
-  };
-  return {
-    ...cut,
-    ...(shardsToBe === 0 && members.length > 1 && { warning: MOST_DATA_MOVES }),
-    // The cluster also begins the second change by itself, but only a request learns what prevents it.
-    next: (view) => (view.shards === 0 && view.shardsToBe !== 0 ? afterMove : undefined),
-  };
-}
-
-/** Runs `ringkv shard --check`, which lists the commands that a sharded cluster would refuse. */
-export function checkSharding(options: OperatorOptions): Promise<void> {
-  return told(async () => {
-    const link = await NodeLink.open(options, WAITS_FOR_WALK);
-    const check = shardCheck(await link.commandWith('ALL', 'KV.SHARD', 'CHECK'));
-    const isInDynamoMode = check.mode === 'sharded' && !options.json && (await seesDynamoMode(link));
-    link.close();
-    say(options.json ? JSON.stringify(check) : shardCheckText(check));
-    if (isInDynamoMode) say(`it is in Dynamo mode and ${NO_SHARDS}`);
-    if (check.refused.length > 0 || check.objection !== undefined) process.exit(EXIT_WOULD_REFUSE);
-  });
-}
-
-/** A user who may check need not have the right to see the ring. */
-function seesDynamoMode(link: NodeLink): Promise<boolean> {
-  return link.commandWith('VOTES', 'KV.RING').then(
-    (reply) => isDynamo(ringView(reply)),
-    () => false,
-  );
 }
 
 /** Runs `ringkv backup`. */
@@ -286,73 +148,4 @@ async function show(options: OperatorOptions, text: (view: RingView) => string):
     watch.close();
     say(options.json ? JSON.stringify(view) : text(view));
   });
-}
-
-/**
- * Requests a ring change, and exits the process. With `options.wait`, it first waits for any other change,
- * and then shows progress until its own change ends.
- */
-async function change(options: OperatorOptions, wanted: (view: RingView) => Wanted): Promise<void> {
-  await told(async () => {
-    const watch = new RingWatch(options);
-    const request = wanted(await watch.look());
-    await carryOut(options, watch, request);
-    watch.close();
-    if (!options.json) say(options.wait ? request.title : 'the change has begun: see `ringkv status`');
-  });
-}
-
-async function carryOut(options: OperatorOptions, watch: RingWatch, wanted: Wanted): Promise<void> {
-  const { command, holds, isOver, effect, warning, next, undone = TAKEN_BACK } = wanted;
-  const progress = progressTo(process.stdout, options.json);
-  if (warning !== undefined && !options.json) say(warning);
-  let isSo = false;
-  while (!isSo && !(await ask(options, command))) {
-    if (!options.json)
-      say('another change of the ring is under way: this command waits for it to finish, and then continues');
-    // The running change may have been the requested one. Do not repeat it then: a node that has left
-    // cannot be contacted.
-    isSo = holds?.(await watch.untilStable(progress)) === true;
-  }
-  if (effect !== undefined && !options.json) say(effect(await watch.look()));
-  if (!options.wait || isSo) return;
-  const view = await watch.untilStable(progress, isOver);
-  const second = next?.(view);
-  if (second !== undefined) await carryOut(options, watch, second);
-  else if (holds?.(view) === false) throw new Error(`the change did not take effect: ${undone}`);
-}
-
-/**
- * Sends the command that starts a ring change. Returns false if the node answers TRYAGAIN and `options.wait`
- * allows a retry.
- */
-async function ask(options: OperatorOptions, command: readonly string[]): Promise<boolean> {
-  const link = await NodeLink.open(options, command[0] === 'KV.SHARD' ? WAITS_FOR_WALK : undefined);
-  try {
-    const reply = await link.command(...command);
-    // A reply other than OK is a notice for the operator.
-    if (reply !== 'OK' && !options.json) say(String(reply));
-    return true;
-  } catch (error) {
-    if (!options.wait || !(error as Error).message.startsWith('TRYAGAIN')) throw error;
-    return false;
-  } finally {
-    link.close();
-  }
-}
-
-/** Runs `work`, and exits with code 0. If it fails, prints the error and exits with code 1. */
-async function told(work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-    process.exit(0);
-  } catch (error) {
-    const { message } = error as Error;
-    process.stderr.write(`ringkv: ${missingCommand(message) ?? message}\n`);
-    process.exit(1);
-  }
-}
-
-function say(line: string): void {
-  process.stdout.write(`${line}\n`);
 }

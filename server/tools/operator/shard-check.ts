@@ -1,4 +1,5 @@
 import type { Reply } from '../../protocol/link/index.js';
+import { type Move, moveText } from './prefixes.js';
 import { fieldsOf } from './ring-view.js';
 import { columns, promisesText } from './tables.js';
 
@@ -8,6 +9,11 @@ export const DYNAMO_WEAKENS = [
   'While a coordinator changes, two INCRs may get one number, and two LPOPs one element. Level SERIAL prevents this.',
   `After \`ringkv shard --consensus\` they are ${promisesText({ mode: 'sharded', serialWrites: true })}.`,
 ].join('\n');
+
+const OLD_NODE =
+  'shards refuse the recorded commands, and this node cannot set slot prefixes for them: upgrade all nodes to 0.39 or later';
+const RARE_COMMANDS =
+  'A program that spans slots may also have rare commands that are not recorded yet, such as a RENAME in a retry.';
 
 /** `prefix` is a `slot-prefixes` pattern that would put the command's keys into one slot, or empty. */
 interface Use {
@@ -19,57 +25,116 @@ interface Use {
 /** The reply of KV.SHARD CHECK ALL. */
 export interface ShardCheck {
   readonly mode: string;
-  /** The commands that a sharded cluster would refuse. */
+  /** The commands that a sharded cluster would refuse with the prefixes in force. */
   readonly refused: readonly Use[];
   /** False if the list reached its size limit, so that more commands may be affected. */
   readonly complete: boolean;
+  /** The whole list of prefixes that `ringkv shard` would set, or empty if it would set none. */
   readonly slotPrefixes: string;
   /** The next number of replicas that survives one more failure. Version 0.28 does not tell it. */
   readonly saferReplicas?: number;
-  /** The reason why `ringkv shard` would be refused, if there is one. */
+  /** The reason why the cluster's search indexes or compaction rules prevent sharding now, if they do. */
   readonly objection?: string;
+  /** What would break even with `slotPrefixes`. Without `--force`, each of these stops `ringkv shard`. */
+  readonly obstacles: readonly string[];
+  readonly warnings: readonly string[];
+  /** The number of shards. Versions before 0.39 do not tell it. */
+  readonly shards?: number;
+  /** The bus addresses of the nodes that wait to join. */
+  readonly joining: readonly string[];
+  readonly indexes: readonly string[];
+  /** What setting `slotPrefixes` takes. */
+  readonly move?: Move;
 }
 
 export function shardCheck(reply: Reply): ShardCheck {
   const fields = fieldsOf(reply);
+  const list = (name: string): readonly string[] => (fields.get(name) as readonly string[]) ?? [];
+  const refused = (fields.get('refused') as readonly Reply[]).map(fieldsOf).map((one) => ({
+    command: String(one.get('command')),
+    keys: String(one.get('keys')),
+    prefix: String(one.get('prefix')),
+  }));
+  const objection = fields.has('objection') ? [String(fields.get('objection'))] : [];
+  const hasPlan = fields.has('obstacles');
   return {
     mode: String(fields.get('mode')),
-    refused: (fields.get('refused') as readonly Reply[]).map(fieldsOf).map((one) => ({
-      command: String(one.get('command')),
-      keys: String(one.get('keys')),
-      prefix: String(one.get('prefix')),
-    })),
+    refused,
     complete: Number(fields.get('complete')) === 1,
-    slotPrefixes: String(fields.get('slot-prefixes')),
+    slotPrefixes: hasPlan ? String(fields.get('slot-prefixes')) : '',
     ...(fields.has('safer-replicas') && { saferReplicas: Number(fields.get('safer-replicas')) }),
-    ...(fields.has('objection') && { objection: String(fields.get('objection')) }),
+    ...(objection.length > 0 && { objection: objection[0] }),
+    obstacles: hasPlan ? list('obstacles') : [...objection, ...(refused.length > 0 ? [OLD_NODE] : [])],
+    warnings: list('warnings'),
+    ...(hasPlan && { shards: Number(fields.get('shards')) }),
+    joining: list('joining'),
+    indexes: list('indexes'),
   };
 }
 
 /** Formats the output of `ringkv shard --check`. */
 export function shardCheckText(check: ShardCheck): string {
-  const { mode, refused, complete, slotPrefixes, saferReplicas = 'COUNT', objection } = check;
-  if (mode === 'sharded') return 'the cluster is sharded already';
-  if (refused.length === 0)
-    return objection ?? 'no client has sent a command that a sharded cluster would refuse';
+  if (check.mode === 'sharded') return 'the cluster is sharded already';
+  const { refused, obstacles } = check;
+  const plan = [`\`ringkv shard${obstacles.length > 0 ? ' --force' : ''}\` would:`, ...planLines(check)];
+  return paragraphs(
+    refused.length > 0
+      ? usesLines(check)
+      : ['no client has sent a command that a sharded cluster would refuse'],
+    obstacleLines('`ringkv shard` would change nothing, because:', check),
+    plan,
+    refused.length > 0 ? [RARE_COMMANDS] : [],
+    refused.length + obstacles.length > 0 ? [otherWay(check)] : [],
+  );
+}
+
+/** Formats what `ringkv shard` says before it begins. */
+export function planText(check: ShardCheck, isDynamo: boolean): string {
+  return paragraphs(obstacleLines('--force overrules these obstacles:', check), [
+    'ringkv will now:',
+    ...planLines(check, isDynamo),
+  ]);
+}
+
+/** Formats why `ringkv shard` does not go on. */
+export function refusalText(check: ShardCheck): string {
+  return paragraphs(obstacleLines('sharding would break something:', check), [
+    'The record keeps a command even after its program is changed. Once these do not matter, add --force.',
+    otherWay(check),
+  ]);
+}
+
+function usesLines({ refused }: ShardCheck): string[] {
   const rows = refused.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
-  const lines = [
-    ...(objection === undefined ? [] : [objection, '']),
-    'a sharded cluster would refuse these commands, since their keys are in several slots:',
+  return [
+    'as it is, a sharded cluster would refuse these commands, since their keys are in several slots:',
     '',
     ...columns(['command', 'key names', 'slot prefix that helps'], rows),
-    '',
-    ...(complete ? [] : ['(the list is full: more commands may be affected)', '']),
-    'A program that spans slots may also have rare commands that would be refused, such as a RENAME in a retry.',
-    '',
-    `For more safety, run \`ringkv replicas ${saferReplicas}\`. That many nodes then hold all keys, and commands take any keys.`,
-    'For more room, run `ringkv shard`. First give keys that belong together a common {hash tag}, which puts them into one slot.',
   ];
-  if (slotPrefixes !== '')
-    lines.push(
-      `Or leave your applications unchanged, and use the setting: slot-prefixes "${slotPrefixes}"`,
-      'That setting is fixed for the life of a data folder: start a new cluster with it, and move the data',
-      'with `ringkv backup` and `ringkv restore`.',
-    );
-  return lines.join('\n');
+}
+
+function obstacleLines(title: string, { obstacles }: ShardCheck): string[] {
+  return obstacles.length === 0 ? [] : [title, ...obstacles.map((text) => `- ${text}`)];
+}
+
+function planLines(check: ShardCheck, isDynamo = false): string[] {
+  const { slotPrefixes, move, shards, indexes, joining, warnings } = check;
+  const change = isDynamo
+    ? 'put the cluster into Dynamo mode'
+    : `cut the slots into ${shards ?? 'several'} shards`;
+  const steps = [
+    ...(move === undefined ? [] : [`set slot-prefixes "${slotPrefixes}": ${moveText(move)}`]),
+    `${change}: commands wait for a moment`,
+    ...indexes.map((name) => `keep the search index ${name}, which is then searched across the shards`),
+    ...(joining.length === 0 ? [] : [`let ${joining.join(', ')} join, while clients keep working`]),
+  ];
+  return [...steps.map((text) => `- ${text}`), ...warnings.map((text) => `WARNING: ${text}`)];
+}
+
+function otherWay({ saferReplicas }: ShardCheck): string {
+  return `For more safety instead of more room, run \`ringkv replicas ${saferReplicas ?? 'COUNT'}\`. That many nodes then hold all keys, and commands take any keys.`;
+}
+
+function paragraphs(...all: readonly (readonly string[])[]): string {
+  return all.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
 }

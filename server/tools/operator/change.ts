@@ -1,0 +1,109 @@
+// How an operator's command asks for a ring change, follows it, and ends the process.
+
+import { progressTo, RingWatch } from './follow.js';
+import { missingCommand } from './missing-command.js';
+import { type NodeAddress, NodeLink } from './node-link.js';
+import type { RingView } from './ring-view.js';
+
+const TAKEN_BACK = 'an operator rolled the change back';
+export const HAS_BEGUN = 'the change has begun: see `ringkv status`';
+
+/** The options of an operator command: the node to contact, the output format, and whether to wait. */
+export interface OperatorOptions extends NodeAddress {
+  /** If true, the command prints JSON instead of text. */
+  readonly json: boolean;
+  /** If true, a command that changes the ring waits until the change has finished. */
+  readonly wait: boolean;
+}
+
+/**
+ * A requested ring change. `command` starts it, `title` is printed on success, and `holds` tests whether it
+ * has taken effect. `holds` is undefined if the ring's state cannot show that.
+ */
+export interface Wanted {
+  readonly command: readonly string[];
+  readonly title: string;
+  readonly holds: ((view: RingView) => boolean) | undefined;
+  /** Returns true if this change has finished, even though a later change is already in progress. */
+  readonly isOver?: (view: RingView) => boolean;
+  /** The explanation to print if the change ends without taking effect. */
+  readonly undone?: string;
+  /**
+   * Describes the consequences of the change. The text is printed as soon as the change begins, while it can
+   * still be rolled back.
+   */
+  readonly effect?: (view: RingView) => string;
+  /** A text to print before the change is requested. */
+  readonly warning?: string;
+  /** Returns the second change, if the request takes two and the ring shows that the first has succeeded. */
+  readonly next?: (view: RingView) => Wanted | undefined;
+}
+
+/**
+ * Requests a ring change, and exits the process. With `options.wait`, it first waits for any other change,
+ * and then shows progress until its own change ends.
+ */
+export async function change(options: OperatorOptions, wanted: (view: RingView) => Wanted): Promise<void> {
+  await told(async () => {
+    const watch = new RingWatch(options);
+    const request = wanted(await watch.look());
+    await carryOut(options, watch, request);
+    watch.close();
+    if (!options.json) say(options.wait ? request.title : HAS_BEGUN);
+  });
+}
+
+export async function carryOut(options: OperatorOptions, watch: RingWatch, wanted: Wanted): Promise<void> {
+  const { command, holds, isOver, effect, warning, next, undone = TAKEN_BACK } = wanted;
+  const progress = progressTo(process.stdout, options.json);
+  if (warning !== undefined && !options.json) say(warning);
+  let isSo = false;
+  while (!isSo && !(await ask(options, command))) {
+    if (!options.json)
+      say('another change of the ring is under way: this command waits for it to finish, and then continues');
+    // The running change may have been the requested one. Do not repeat it then: a node that has left
+    // cannot be contacted.
+    isSo = holds?.(await watch.untilStable(progress)) === true;
+  }
+  if (effect !== undefined && !options.json) say(effect(await watch.look()));
+  if (!options.wait || isSo) return;
+  const view = await watch.untilStable(progress, isOver);
+  const second = next?.(view);
+  if (second !== undefined) await carryOut(options, watch, second);
+  else if (holds?.(view) === false) throw new Error(`the change did not take effect: ${undone}`);
+}
+
+/**
+ * Sends the command that starts a ring change. Returns false if the node answers TRYAGAIN and `options.wait`
+ * allows a retry.
+ */
+async function ask(options: OperatorOptions, command: readonly string[]): Promise<boolean> {
+  const link = await NodeLink.open(options);
+  try {
+    const reply = await link.command(...command);
+    // A reply other than OK is a notice for the operator.
+    if (reply !== 'OK' && !options.json) say(String(reply));
+    return true;
+  } catch (error) {
+    if (!options.wait || !(error as Error).message.startsWith('TRYAGAIN')) throw error;
+    return false;
+  } finally {
+    link.close();
+  }
+}
+
+/** Runs `work`, and exits with code 0. If it fails, prints the error and exits with code 1. */
+export async function told(work: () => Promise<void>): Promise<void> {
+  try {
+    await work();
+    process.exit(0);
+  } catch (error) {
+    const { message } = error as Error;
+    process.stderr.write(`ringkv: ${missingCommand(message) ?? message}\n`);
+    process.exit(1);
+  }
+}
+
+export function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}

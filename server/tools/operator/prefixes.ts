@@ -1,0 +1,122 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { time } from '../../protocol/formats/index.js';
+import { type OperatorOptions, say, told } from './change.js';
+import { LOOK_EVERY_MS, RingWatch } from './follow.js';
+import { ProgressLine } from './progress.js';
+import { fieldsOf } from './ring-view.js';
+
+/** How long a node may show the old prefixes after another node has recorded a change. */
+const NEWS_WAIT_MS = 20_000;
+
+/** The reply of KV.PREFIXES. */
+interface PrefixState {
+  readonly prefixes: string;
+  readonly pending: string | null;
+  readonly moved: number;
+}
+
+/** The reply of KV.PREFIXES CHECK. */
+export interface Move {
+  readonly keys: number;
+  readonly seconds: number;
+}
+
+/** Runs `ringkv prefixes`. Without patterns it only shows them. */
+export function prefixes(options: OperatorOptions, patterns: readonly string[]): Promise<void> {
+  return told(async () => {
+    const watch = new RingWatch(options);
+    await watch.look();
+    const changer = new PrefixChanger(options, watch);
+    if (patterns.length > 0) {
+      const wanted = patterns.join(' ').trim().split(/\s+/).join(' ');
+      if (options.wait) await changer.untilMoved();
+      const move = await changer.estimate(wanted);
+      const before = await changer.state();
+      await changer.set(wanted);
+      if (!options.json) say([...droppedLines(before.prefixes, wanted), moveText(move)].join('\n'));
+      if (options.wait) await changer.untilMoved(wanted);
+    }
+    const state = await changer.state();
+    watch.close();
+    say(options.json ? JSON.stringify(state) : stateText(state));
+  });
+}
+
+export function moveText({ keys, seconds }: Move): string {
+  if (keys === 0) return 'no key moves';
+  const moving = keys === 1 ? '1 key moves' : `${keys.toLocaleString('en')} keys move`;
+  return `${moving} in about ${time(Math.max(1, Math.round(seconds)))}, while commands with keys go on; SCAN and backups wait`;
+}
+
+function stateText({ prefixes, pending, moved }: PrefixState): string {
+  const inForce = `slot-prefixes "${prefixes}"`;
+  return pending === null ? inForce : `${inForce}\n${movingText(moved)}`;
+}
+
+function movingText(moved: number): string {
+  return `keys are moving to their new slots: one node has moved ${moved.toLocaleString('en')} rows`;
+}
+
+/** The new list replaces the old one, which an operator who wants to add a prefix may not expect. */
+function droppedLines(inForce: string, wanted: string): string[] {
+  const dropped = inForce.split(' ').filter((one) => one !== '' && !wanted.split(' ').includes(one));
+  return dropped.length === 0 ? [] : [`the new list drops "${dropped.join(' ')}"`];
+}
+
+/** Returns a function that says what the command waits for, once for each cause in a row. */
+export function waitNotes({ json }: OperatorOptions): (cause: string) => void {
+  let last = '';
+  return (cause) => {
+    if (cause !== last && !json) say(`waiting: ${cause}`);
+    last = cause;
+  };
+}
+
+/** Reads and changes the cluster's slot prefixes through any member, so it outlasts the death of one. */
+export class PrefixChanger {
+  private readonly waits: (cause: string) => void;
+
+  constructor(
+    private readonly options: OperatorOptions,
+    private readonly watch: RingWatch,
+  ) {
+    this.waits = waitNotes(options);
+  }
+
+  async state(): Promise<PrefixState> {
+    const fields = await this.send();
+    return {
+      prefixes: String(fields.get('prefixes')),
+      pending: fields.get('pending') as string | null,
+      moved: Number(fields.get('moved')),
+    };
+  }
+
+  async estimate(wanted: string): Promise<Move> {
+    const fields = await this.send('CHECK', wanted);
+    return { keys: Number(fields.get('keys')), seconds: Number(fields.get('seconds')) };
+  }
+
+  async set(wanted: string): Promise<void> {
+    await this.watch.request((link) => link.command('KV.PREFIXES', 'SET', wanted), this.waits);
+  }
+
+  /** Shows the progress until no change is under way, and `wanted` is in force if it is given. */
+  async untilMoved(wanted?: string): Promise<void> {
+    const progress = new ProgressLine(process.stdout);
+    for (let deadline = performance.now() + NEWS_WAIT_MS; ; await pause(LOOK_EVERY_MS / 5)) {
+      const { prefixes, pending, moved } = await this.state();
+      if (pending === null && prefixes === (wanted ?? prefixes)) break;
+      if (pending !== null) {
+        deadline = performance.now() + NEWS_WAIT_MS;
+        if (!this.options.json) progress.show(movingText(moved));
+      } else if (performance.now() > deadline)
+        throw new Error(`the change did not take effect: the cluster has slot-prefixes "${prefixes}"`);
+    }
+    if (!this.options.json) progress.clear();
+  }
+
+  private async send(...words: string[]): Promise<ReturnType<typeof fieldsOf>> {
+    return fieldsOf(await this.watch.request((link) => link.command('KV.PREFIXES', ...words), this.waits));
+  }
+}

@@ -1,0 +1,99 @@
+// `ringkv shard` and `ringkv unshard`.
+
+import { carryOut, change, HAS_BEGUN, type OperatorOptions, say, told, type Wanted } from './change.js';
+import { RingWatch } from './follow.js';
+import { hasShards, isDynamo, type RingView } from './ring-view.js';
+import { SafeSharding, type ShardChoices } from './safe-sharding.js';
+import { DYNAMO_WEAKENS, shardCheckText } from './shard-check.js';
+
+/** The exit code of `ringkv shard --check` if a sharded cluster would refuse something that works now. */
+const EXIT_WOULD_REFUSE = 3;
+
+const NO_SHARDS = 'has no shards: see ringkv shard --consensus';
+const MOST_DATA_MOVES =
+  'slots first move to the nodes of their shards: with more nodes than replicas, most of the data moves, and the disks need room for old and new copies. Clients are served meanwhile, and `ringkv rollback` cancels the move';
+const HAS_SHARDS = 'the cluster is sharded, with one leader for each shard';
+const IS_DYNAMO = 'the cluster is in Dynamo mode';
+
+/** Runs `ringkv unshard`. */
+export function unshard(options: OperatorOptions): Promise<void> {
+  return change(options, () => ({
+    command: ['KV.UNSHARD'],
+    title: 'the cluster is unsharded',
+    holds: ({ mode }) => mode === 'unsharded',
+    // The ring may not become stable in between: a node that was waiting for this change starts joining at
+    // once.
+    isOver: ({ mode, phase }) => mode === 'unsharded' && phase !== 'clearing',
+    undone: 'the change was rolled back, since a member was down or took too long; try again',
+  }));
+}
+
+/** Runs `ringkv shard`. A cluster that is sharded already keeps its kind, unless `consensus` is chosen. */
+export function shard(options: OperatorOptions, choices: ShardChoices): Promise<void> {
+  return told(async () => {
+    const watch = new RingWatch(options);
+    const before = await watch.look();
+    if (choices.dynamo && (before.serialWrites || (before.shardsToBe ?? 0) > 1))
+      throw new Error('only an unsharded cluster can enter Dynamo mode: run `ringkv unshard` first');
+    if (before.shards === undefined && !choices.dynamo)
+      throw new Error(
+        'this node runs a version before 0.26.0, which knows no shards: upgrade all nodes first',
+      );
+    const sharding = new SafeSharding(options, watch, choices);
+    const hadMode = before.mode === 'sharded';
+    if (!hadMode) {
+      if (choices.dynamo && before.members.length > 1 && !options.json) say(DYNAMO_WEAKENS);
+      await sharding.shard();
+    } else if (hasShards(before)) await sharding.check();
+    else if (choices.consensus) await carryOut(options, watch, conversion(before));
+    const after = options.wait ? await sharding.untilJoined() : undefined;
+    watch.close();
+    if (after !== undefined && choices.dynamo && !isDynamo(after))
+      throw new Error('the change did not take effect: the cluster has got shards meanwhile');
+    if (!options.json) say(after === undefined ? HAS_BEGUN : titleOf(after, choices));
+  });
+}
+
+function titleOf(view: RingView, { dynamo }: ShardChoices): string {
+  if (dynamo) return IS_DYNAMO;
+  return hasShards(view) ? HAS_SHARDS : `the cluster is sharded already, but ${NO_SHARDS}`;
+}
+
+/** Gives shards to a cluster in which each slot has its own leader. */
+function conversion({ shardsToBe, members }: RingView): Wanted {
+  const cut: Wanted = {
+    command: ['KV.SHARD', 'CONSENSUS'],
+    title: HAS_SHARDS,
+    holds: hasShards,
+    isOver: (view) => hasShards(view) && view.phase !== 'clearing',
+    undone:
+      'the change was rolled back, by an operator or since a member was down or took too long; try again',
+  };
+  const afterMove: Wanted = {
+    ...cut,
+    undone:
+      'the slots have moved, but the switch to shards was rolled back; the cluster tries it again by itself while all nodes are up',
+  };
+  return {
+    ...cut,
+    ...(shardsToBe === 0 && members.length > 1 && { warning: MOST_DATA_MOVES }),
+    // The cluster also begins the second change by itself, but only a request learns what prevents it.
+    next: (view) => (view.shards === 0 && view.shardsToBe !== 0 ? afterMove : undefined),
+  };
+}
+
+/** Runs `ringkv shard --check`. */
+export function checkSharding(options: OperatorOptions): Promise<void> {
+  return told(async () => {
+    const watch = new RingWatch(options);
+    // A user who may check need not have the right to see the ring.
+    const view = await watch.look().catch((error: Error) => {
+      if (!error.message.startsWith('NOPERM')) throw error;
+    });
+    const check = await new SafeSharding(options, watch).check();
+    watch.close();
+    say(options.json ? JSON.stringify(check) : shardCheckText(check));
+    if (view && isDynamo(view) && !options.json) say(`it is in Dynamo mode and ${NO_SHARDS}`);
+    if (check.refused.length + check.obstacles.length > 0) process.exit(EXIT_WOULD_REFUSE);
+  });
+}
