@@ -13,6 +13,7 @@ export interface Queue extends EventEmitter {
   addBulk(jobs: readonly { name: string; data: Job['data'] }[]): Promise<Job[]>;
   getJobCounts(): Promise<Record<string, number>>;
   getCompleted(): Promise<Job[]>;
+  promoteJobs(options: { count: number }): Promise<void>;
   pause(): Promise<void>;
   resume(): Promise<void>;
   close(): Promise<void>;
