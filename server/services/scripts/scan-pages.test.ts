@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { CURSOR_VERSIONS, cursorAt } from '../../../cluster/keyspace/index.js';
+import { setSlotPrefixes } from '../../../cluster/ring/index.js';
 import { optionOf, scanReply } from './own-writes.js';
 import { bulksOf } from './reply-bulks.js';
 import { ScanPages } from './scan-pages.js';
@@ -31,4 +32,26 @@ it('pages of a large COUNT fit into unpack where those of SCAN itself do', () =>
     cursor = next;
   } while (cursor !== '0');
   expect([found.length, new Set(found).size]).toEqual([24_000, 24_000]);
+});
+
+it.each([
+  ['several pages', { 0: ['8', 'a', 'b'], 8: ['5', 'b', 'c'], 5: ['0', 'a', 'd'] }],
+  ['one page', { 0: ['8', 'a', 'b'], 8: ['0', 'b', 'c', 'a', 'd'] }],
+])('a scan that begins anew in %s, for new slot prefixes, repeats no key', (_, replies) => {
+  onTestFinished(() => setSlotPrefixes(''));
+  const pages = new ScanPages();
+  const found: string[] = [];
+  const ask = (argv: readonly string[], done: (reply: string) => void): void => {
+    const [next, ...keys] = (replies as Record<string, string[]>)[argv[1]];
+    done(scanReply(next, keys));
+  };
+  let cursor = '0';
+  do {
+    pages.read(0, ['scan', cursor], ask, () => {});
+    const [next, ...keys] = bulksOf(pages.find(0, ['scan', cursor])!);
+    found.push(...keys);
+    cursor = next;
+    setSlotPrefixes('a');
+  } while (cursor !== '0');
+  expect(found).toEqual(['a', 'b', 'c', 'd']);
 });

@@ -48,6 +48,8 @@ interface Walk {
   reads: number;
   /** The slot prefixes at the first `read`. They decide the order of the keys. */
   readonly prefixes: string;
+  /** The keys that the script got before new prefixes made the scan begin anew. */
+  returned?: ReadonlySet<string> | undefined;
 }
 
 /**
@@ -71,9 +73,15 @@ export class ScanPages {
   read(db: number, argv: readonly string[], ask: Ask, done: () => void): void {
     if (this.bytes > MOST_BYTES) this.forget();
     const name = nameOf(db, argv);
-    const walk = this.walks.get(name) ?? { pages: new Map(), reads: 0, prefixes: slotPrefixes() };
+    const walk: Walk = this.walks.get(name) ?? { pages: new Map(), reads: 0, prefixes: slotPrefixes() };
     this.walks.set(name, walk);
+    const stamp = Number(argv[1]) % CURSOR_VERSIONS;
+    const isRestamped = (next: string): boolean => next !== '0' && Number(next) % CURSOR_VERSIONS !== stamp;
     const answer = (reply: string): void => {
+      if (walk.prefixes !== slotPrefixes() && !reply.startsWith('-')) {
+        const [next] = bulksOf(reply);
+        if (next === '0' || isRestamped(next)) walk.returned = keysBefore(argv[1], walk.pages);
+      }
       this.keep(walk, argv[1], reply);
       done();
     };
@@ -81,15 +89,13 @@ export class ScanPages {
     const ahead = AHEAD[Math.min(walk.reads++, AHEAD.length) - 1] ?? 0;
     if (!LATER_CURSOR.test(argv[1]) || !(count >= 1 && count < ahead)) return ask(argv, answer);
     const first = Number(argv[1]);
-    const stamp = first % CURSOR_VERSIONS;
     const found: Found[] = [];
     const step = (cursor: string, wanted: number, left: number): void =>
       ask([argv[0], cursor, ...argv.slice(2), 'count', String(wanted)], (reply) => {
         if (reply.startsWith('-')) return answer(reply);
         const [next, ...keys] = bulksOf(reply);
         // After a change of the slot prefixes the scan begins anew, which only SCAN itself can tell.
-        const isAnew = next !== '0' && Number(next) % CURSOR_VERSIONS !== stamp;
-        if (isAnew || walk.prefixes !== slotPrefixes()) return ask(argv, answer);
+        if (isRestamped(next) || walk.prefixes !== slotPrefixes()) return ask(argv, answer);
         for (const key of keys) {
           const place = cursorAt(key);
           const at = place - (place % CURSOR_VERSIONS) + stamp;
@@ -104,13 +110,16 @@ export class ScanPages {
     else step(argv[1], Math.min(ahead, STEP), ahead - STEP);
   }
 
-  private keep({ pages }: Walk, cursor: string, reply: string): void {
-    pages.set(cursor, reply);
+  private keep({ pages, returned }: Walk, cursor: string, reply: string): void {
+    pages.set(cursor, returned === undefined ? reply : without(returned, reply));
     this.bytes += reply.length + PAGE_BYTES;
   }
 
   private forget(): void {
-    for (const { pages } of this.walks.values()) pages.clear();
+    for (const walk of this.walks.values()) {
+      walk.pages.clear();
+      walk.returned = undefined;
+    }
     this.bytes = 0;
   }
 }
@@ -134,6 +143,25 @@ function pagesOf(first: string, found: Found[], count: number, end: string): Map
     page.push(key);
   }
   return pages.set(cursor, scanReply(end, page));
+}
+
+/** Returns the keys of the pages that have led to this cursor. */
+function keysBefore(cursor: string, pages: ReadonlyMap<string, string>): Set<string> {
+  const before = new Map([...pages].map(([from, reply]) => [bulksOf(reply)[0], from]));
+  const keys = new Set<string>();
+  for (let at = cursor, from = before.get(at); from !== undefined && at !== '0'; from = before.get(at)) {
+    before.delete(at);
+    for (const key of bulksOf(pages.get(from)!).slice(1)) keys.add(key);
+    at = from;
+  }
+  return keys;
+}
+
+function without(returned: ReadonlySet<string>, reply: string): string {
+  if (reply.startsWith('-')) return reply;
+  const [next, ...keys] = bulksOf(reply);
+  const others = keys.filter((key) => !returned.has(key));
+  return scanReply(next, others);
 }
 
 function nameOf(db: number, argv: readonly string[]): string {
