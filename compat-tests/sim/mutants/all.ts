@@ -5,6 +5,7 @@ import { tombstoneMutants } from '../expiry/tombstone-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { moveMutants } from '../moves/mutants.js';
+import { prefixMutants } from '../prefixes/mutants.js';
 import { queryMutants } from '../queries/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { flushMutants } from '../rounds/flush-mutants.js';
@@ -94,6 +95,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     searchMutants,
     walkMutants,
     snapshotMutants,
+    prefixMutants,
   ]
     .flat()
     .map((mutant) => [mutant.name, mutant]),
