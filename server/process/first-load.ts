@@ -22,6 +22,7 @@ import {
   type SavedOptions,
   shortageOf,
   Target,
+  takePrefixes,
 } from '../tools/import/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 import { dumpStamp, fileToLoad, loadFolder } from './files-to-load.js';
@@ -159,6 +160,8 @@ export class FirstLoad {
     );
     const checked = await this.check(data, target);
     if (checked.commands === 0) await this.refuseShortage(target, checked.bytes);
+    const news = await takePrefixes(checked.slotPrefixes, target);
+    if (news !== undefined) log.warn({}, news);
     await folder.markLoad('begun');
     const evictions = await Evictions.fromNow(target);
     const { keys, expired, commands, libraries, indexes, leftOut } = await loadSaved(

@@ -1,11 +1,12 @@
 import type { Clock, Log } from '../../../cluster/environment.js';
 import type { Assembly } from '../../../cluster/node/index.js';
+import { slotPrefixes } from '../../../cluster/ring/index.js';
 import type { Snapshot, SnapshotKey } from '../../../cluster/snapshot/index.js';
 import { BEFORE_ALL_EXPIRIES } from '../../../storage/values/index.js';
 import { isPlainDefaultUser } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { quoted } from '../../services/call/index.js';
-import { type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
+import { PREFIXES_FIELD, type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
 import { copyArguments } from '../../services/search/query/index.js';
 import type { Settings } from '../../settings/config/index.js';
 import { commandBytes } from '../../settings/config/index.js';
@@ -171,6 +172,7 @@ export class Backup {
     file.field('ctime', String(Math.floor(snapshot.now / 1000)));
     file.ownField({ kind: 'version', version: VERSION });
     if (origin.fact.value.isStandalone) file.ownField({ kind: 'standalone' });
+    if (slotPrefixes() !== '') file.field(PREFIXES_FIELD, slotPrefixes());
     if (contents === 'all' || contents === 'functions')
       for (const { code } of libraries.values()) file.library(code);
     if (contents === 'all')

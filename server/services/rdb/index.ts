@@ -23,7 +23,13 @@ export { FOOTER_BYTES, framed } from './frame.js';
 export { typeOfDump, withLinks } from './modules/linked-dump.js';
 export { RDB_MODULE } from './modules/module-value.js';
 export type { SavedIndex } from './modules/search-indexes.js';
-export { commandsOfOwnField, decodeOwnField, indexCommands, type Sibling } from './own-fields.js';
+export {
+  commandsOfOwnField,
+  decodeOwnField,
+  indexCommands,
+  PREFIXES_FIELD,
+  type Sibling,
+} from './own-fields.js';
 export { type RdbFormat, RdbWriter } from './rdb-writer.js';
 export { type DumpedCollection, Reader, readValue, stringAt } from './reader.js';
 export { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from './saved/folder.js';

@@ -55,6 +55,12 @@ export type OwnField =
       readonly entries: readonly (readonly [producer: string, name: string, id: string])[];
     });
 
+/**
+ * The AUX field with the cluster's slot prefixes, if it has any. Its value is plain text. It is no
+ * `OwnField`, because a reader that skips it loses no data.
+ */
+export const PREFIXES_FIELD = 'slot-prefixes';
+
 const PREFIX = 'ringkv-';
 /** Stored in place of the expiry of a sibling that is a deletion. */
 const DELETED = 'deleted';

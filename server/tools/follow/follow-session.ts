@@ -13,6 +13,7 @@ import {
   shortageOf,
   type Target,
   TargetWriter,
+  takePrefixes,
   type Writer,
 } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
@@ -59,6 +60,7 @@ export class FollowSession {
   private fail!: (error: unknown) => void;
   private readonly connections: Promise<ImportProgress>[] = [];
   private run = 0;
+  private slotPrefixes = '';
   /**
    * For each shard, what its full copy says about the stream that follows: the selected database and known
    * Lua scripts.
@@ -115,6 +117,7 @@ export class FollowSession {
         await loader.take(items);
       }
       await loader.end();
+      this.slotPrefixes = loader.loaded.slotPrefixes;
     }
     await rehearsal.tryOn(target);
     const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, Number.MAX_SAFE_INTEGER);
@@ -143,8 +146,9 @@ export class FollowSession {
     this.phase = 'loading';
     await progress.overwrite(COPY_BOOKMARK, String(copy));
     await progress.overwrite(NODES_BOOKMARK, this.nodeIds.join(' '));
-    const news = this.world.source.isStandalone ? await answerAsStandalone(progress.target) : undefined;
-    if (news !== undefined) this.world.notice(news);
+    const standalone = this.world.source.isStandalone ? await answerAsStandalone(progress.target) : undefined;
+    for (const news of [standalone, await takePrefixes(this.slotPrefixes, progress.target)])
+      if (news !== undefined) this.world.notice(news);
     if (isReplacing) await empty(progress.target);
     for (const replica of replicas) {
       const loader = loaderFor(new TargetWriter(progress.target));

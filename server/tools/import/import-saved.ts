@@ -9,6 +9,7 @@ import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-s
 import type { Loaded } from './loader.js';
 import { roomsOf, shortageOf } from './room.js';
 import { indexesAtOdds, indexNamesIn } from './search-commands.js';
+import { prefixObjection, takePrefixes } from './slot-prefixes.js';
 import { type Input, spooled } from './spooled.js';
 import { answerAsStandalone, keysIn, librariesIn } from './standalone.js';
 import { type Argv, passes, Target } from './target.js';
@@ -80,9 +81,13 @@ class SavedImport {
     await checked.rehearsal.tryOn(target);
     if (existing === undefined) await this.refuseData(target, checked);
     if (existing !== 'replace') await this.refuseOtherIndexes(target, checked);
-    if (!this.options.partial) await this.refuseShortage(data, target, checked);
-    const news = checked.isStandalone ? await answerAsStandalone(target) : undefined;
-    if (news !== undefined) this.say(news);
+    if (!this.options.partial) {
+      this.refuseOtherSlots(target, checked);
+      await this.refuseShortage(data, target, checked);
+    }
+    const standalone = checked.isStandalone ? await answerAsStandalone(target) : undefined;
+    for (const news of [standalone, await takePrefixes(checked.slotPrefixes, target)])
+      if (news !== undefined) this.say(news);
 
     const isRepeatable = command === 'import' && checked.commands === 0;
     const again =
@@ -172,6 +177,14 @@ class SavedImport {
     throw new Error(
       `the ${this.options.command} was refused because ${problem}. Drop that index with FT.DROPINDEX, or add --partial to keep it`,
     );
+  }
+
+  private refuseOtherSlots({ limits }: Target, { slotPrefixes }: Checked): void {
+    const objection = prefixObjection(slotPrefixes, limits);
+    if (objection !== undefined)
+      throw new Error(
+        `the ${this.options.command} was refused because ${objection}, or add --partial to load anyway`,
+      );
   }
 
   private async refuseShortage(data: SavedData, target: Target, checked: Checked): Promise<void> {

@@ -13,6 +13,7 @@ export { Rehearsal } from './rehearsal.js';
 export { RenamedCommands } from './renamed-commands.js';
 export { roomsOf, shortageOf } from './room.js';
 export { indexNamesIn } from './search-commands.js';
+export { takePrefixes } from './slot-prefixes.js';
 export { Spool } from './spool.js';
 export { answerAsStandalone, isEmpty, librariesIn } from './standalone.js';
 export { type Argv, explained, type Limits, memoryShortage, passes, Target } from './target.js';

@@ -17,6 +17,7 @@ import {
   decodeOwnField,
   indexCommands,
   type LoggedCommand,
+  PREFIXES_FIELD,
   type RdbKey,
   type SavedIndex,
 } from '../../services/rdb/index.js';
@@ -86,6 +87,8 @@ export interface Loaded {
    * it.
    */
   isOfCluster: boolean;
+  /** The slot prefixes of the RingKV cluster that saved the data. */
+  slotPrefixes: string;
 }
 
 /**
@@ -96,7 +99,7 @@ export interface Loaded {
 export class Loader {
   readonly loaded: Loaded = {
     ...{ keys: 0, expired: 0, commands: 0, libraries: 0, indexes: 0, leftOut: 0 },
-    ...{ hasExpiries: false, hasFieldExpiries: false, isOfCluster: false },
+    ...{ hasExpiries: false, hasFieldExpiries: false, isOfCluster: false, slotPrefixes: '' },
   };
   /** The ACL SETUSER commands of a backup. The caller runs them, since they may lock out its connection. */
   readonly users: Argv[] = [];
@@ -301,6 +304,7 @@ export class Loader {
     if (field === 'unreadable')
       return this.leaveOut(`the field ${name}`, 'it is damaged, or was written by a newer RingKV');
     if (name === 'slot-info') this.loaded.isOfCluster = true;
+    if (name === PREFIXES_FIELD) this.loaded.slotPrefixes = text;
     if (field === undefined) return undefined;
     if (field.kind === 'version' || field.kind === 'standalone') {
       this.loaded.isOfCluster = field.kind === 'version';

@@ -1,0 +1,31 @@
+import { fromWire } from '../../protocol/resp/index.js';
+import type { Limits, Target } from './target.js';
+
+const shown = (prefixes: string): string => `"${fromWire(prefixes) ?? prefixes}"`;
+
+/**
+ * Says why the programs of a cluster with the `saved` prefixes would fail on the target. A target that has
+ * prefixes of its own was given them on purpose.
+ */
+export function prefixObjection(saved: string, { mode, slotPrefixes }: Limits): string | undefined {
+  if (saved === '' || slotPrefixes !== '' || mode !== 'sharded') return undefined;
+  return `the data comes from a cluster with the slot prefixes ${shown(saved)}, which the target lacks and cannot take while it is sharded. Commands on several such keys would fail there: start the target anew with the setting slot-prefixes ${shown(saved)}`;
+}
+
+/**
+ * Gives the `saved` prefixes to a target without any. Call it before the load, so that no key has to move.
+ * Resolves with a message for the user, or with undefined if there is nothing to do.
+ */
+export async function takePrefixes(saved: string, target: Target): Promise<string | undefined> {
+  const own = target.limits.slotPrefixes;
+  if (saved === '' || saved === own) return undefined;
+  if (own !== '') return `the target keeps its slot prefixes ${shown(own)}; the source had ${shown(saved)}`;
+  const objection = prefixObjection(saved, target.limits);
+  if (objection !== undefined) return objection;
+  try {
+    await target.ask(0, 'KV.PREFIXES', 'SET', saved);
+    return `like the source, the target has the slot prefixes ${shown(saved)} from here on`;
+  } catch (error) {
+    return `the target did not take the source's slot prefixes ${shown(saved)} (${(error as Error).message}). The load continues; set them with ringkv prefixes before the target shards`;
+  }
+}
