@@ -51,7 +51,7 @@ async function fill(client: Redis): Promise<void> {
 async function expectFilled(client: Redis): Promise<void> {
   expect(await client.dbsize()).toBe(JOBS.length + 6);
   expect(await client.hget(JOBS[7], 'n')).toBe('7');
-  expect(await client.zrange('bull:mail:delayed', 0, -1)).toEqual(JOBS);
+  expect(await client.zrange('bull:mail:delayed', '0', '-1')).toEqual(JOBS);
   expect(await client.lrange('bull:mail:wait', 0, -1)).toEqual(JOBS);
   expect(await client.xrange('bull:mail:events', '-', '+')).toHaveLength(JOBS.length);
   expect((await client.get('bull:mail:long')) === LONG).toBe(true);

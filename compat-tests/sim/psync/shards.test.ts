@@ -235,7 +235,7 @@ it('a node keeps its leads if only nodes without mirrors could take them', async
   slowMembers.standBack(true);
   let standings = 0;
   onTestFinished(
-    around(SlowMembers.prototype, 'standBack', (members: SlowMembers, standBack, standsBack: boolean) => {
+    around<SlowMembers, [boolean]>(SlowMembers.prototype, 'standBack', (members, standBack, standsBack) => {
       if (members !== slowMembers) standings += Number(standsBack);
       return standBack(members === slowMembers || standsBack);
     }),
@@ -251,7 +251,7 @@ it('a node that keeps falling behind stands back only a few times', async () => 
   const told = [false];
   onTestFinished(replaceGetter(Feeds.prototype, 'lacksSuccessors', () => false));
   onTestFinished(
-    around(SlowMembers.prototype, 'standBack', (members: SlowMembers, _, standsBack: boolean) => {
+    around<SlowMembers, [boolean]>(SlowMembers.prototype, 'standBack', (members, _, standsBack) => {
       if (members === slowMembers && standsBack !== told.at(-1)) told.push(standsBack);
     }),
   );

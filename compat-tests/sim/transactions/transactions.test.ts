@@ -131,7 +131,7 @@ it('a number whose part was lost with its disks holds no later transaction up fo
   const scene = new Across(1);
   const { first } = scene;
   const shard = topologyOf(first).shardOf(slotOf(B));
-  const requests = [['lost', 0, [[shard, 0]]]] as const;
+  const requests = [['lost', 0, [[shard, 0, 0]]]] as const;
   first.instance!.assembly.transactions.send(ONLY_SHARD, { kind: 'order', requests }, () => {});
   scene.world.runFor(ROUNDS_MS);
   expect(scene.ask(first, ...TRANSFER)).toBe('OK QUEUED QUEUED [1 1]');
