@@ -20,6 +20,17 @@ export interface Collector {
   offer(label: string, bound: number): void;
 }
 
+/** Some of a table's labels. Subsets of the same `name` have the same labels. */
+export interface Subset {
+  readonly name: string;
+  has(label: string): boolean;
+}
+
+export type Scanned = 'all' | 'sifted' | readonly number[];
+
+/** What a block knows of a slot's place in a subset. */
+const Member = { Unknown: 0, No: 1, Yes: 2 } as const;
+
 /** A fixed number of slots for vectors in one frame: all heads, then all codes, then all signs. */
 export class Block {
   /** The label of each slot that has been used. A hole has none. */
@@ -30,6 +41,8 @@ export class Block {
   private readonly own: Workspace | undefined;
   private readonly data: Uint8Array;
   private readonly view: DataView;
+  /** The last subset that was scanned. Its `slots` are undefined once a label has been added. */
+  private known: { readonly name: string; readonly members: Uint8Array; slots?: Uint16Array } | undefined;
 
   constructor(
     readonly id: number,
@@ -52,10 +65,10 @@ export class Block {
     return GROUP * Math.max(1, Math.min(Math.ceil(slots / GROUP), Math.floor(most / GROUP)));
   }
 
-  /** Returns the memory of a block, with its list of labels and its frame. */
+  /** Returns the memory of a block, with its list of labels, its subset and its frame. */
   static bytesOf(capacity: number, { slotBytes, width, blockAt }: Shape): number {
     const bytes = capacity * slotBytes;
-    return OVERHEAD + bytes + 12 * capacity + 8 * width + (bytes < LEAST_OWN_BYTES ? 0 : blockAt);
+    return OVERHEAD + bytes + 15 * capacity + 8 * width + (bytes < LEAST_OWN_BYTES ? 0 : blockAt);
   }
 
   get size(): number {
@@ -70,6 +83,9 @@ export class Block {
   take(label: string): number {
     const slot = this.holes.pop() ?? this.labels.length;
     this.labels[slot] = label;
+    if (this.known === undefined) return slot;
+    this.known.members[slot] = Member.Unknown;
+    delete this.known.slots;
     return slot;
   }
 
@@ -118,11 +134,34 @@ export class Block {
     return point;
   }
 
+  /** Learns which slots are in the subset. Returns the number of labels about which it had to ask. */
+  learn(subset: Subset): number {
+    if (this.known?.name !== subset.name)
+      this.known = { name: subset.name, members: new Uint8Array(this.capacity) };
+    const { known, labels } = this;
+    if (known.slots !== undefined) return 0;
+    const { members } = known;
+    const slots = new Uint16Array(labels.length);
+    let [count, asked] = [0, 0];
+    for (let slot = 0; slot < labels.length; slot++) {
+      if (members[slot] === Member.Unknown) {
+        members[slot] = labels[slot] !== undefined && subset.has(labels[slot]!) ? Member.Yes : Member.No;
+        asked++;
+      }
+      if (members[slot] === Member.Yes) slots[count++] = slot;
+    }
+    known.slots = slots.subarray(0, count);
+    return asked;
+  }
+
   /**
    * Offers the vectors that may be within the cut: of all slots, of those that their signs do not rule out,
-   * or of the listed ones. Returns the number of codes that it has measured.
+   * or of the listed ones. With `isOfSubset`, the first two are confined to the subset that it has just
+   * learnt. Returns the number of codes that it has measured.
    */
-  scan(probe: Uint8Array, slots: 'all' | 'sifted' | readonly number[], collector: Collector): number {
+  scan(probe: Uint8Array, which: Scanned, collector: Collector, isOfSubset = false): number {
+    const known = isOfSubset ? this.known : undefined;
+    const slots = which === 'all' ? (known?.slots ?? which) : which;
     const { width, signBytes, tablesAt, blockAt } = this.shape;
     const { loops, bytes, u16, f64 } = this.own ?? shared();
     const { labels } = this;
@@ -136,6 +175,7 @@ export class Block {
       if (slots === 'sifted') {
         loops.tally(blockAt + signs + first * signBytes, signBytes, count, tablesAt);
         count = loops.sift(blockAt, first, count, collector.cut);
+        if (known !== undefined) count = keepMembers(u16, count, known.members);
       } else if (slots === 'all') for (let i = 0; i < count; i++) u16[i] = first + i;
       else u16.set(slots.slice(first, first + count));
       measured += count;
@@ -160,4 +200,10 @@ export class Block {
       signs: capacity * (HEAD.bytes + width) + (slot - lane) * signBytes + lane,
     };
   }
+}
+
+function keepMembers(slots: Uint16Array, count: number, members: Uint8Array): number {
+  let kept = 0;
+  for (let i = 0; i < count; i++) if (members[slots[i]] === Member.Yes) slots[kept++] = slots[i];
+  return kept;
 }

@@ -50,6 +50,26 @@ it.each([
   }
 });
 
+it.each([undefined, 1])('a search with effort %s measures only the codes of its subset', (effort) => {
+  Object.assign(SCANNING, { approximateVectors: 0, approximateElements: 0 });
+  const vectors = times(3000, () => dice.near(96, 1));
+  const table = tableOf(96, vectors.map(asFloats));
+  for (let i = 0; i < 24; i++) {
+    const rest = Math.floor(i / 12);
+    const subset = { name: `rest ${rest}`, has: (label: string) => Number(label) % 3 === rest };
+    const vector = dice.near(96, 1);
+    // The new label takes the slot of one that is not in the subset.
+    table.delete(String(3 * i + 2));
+    const id = 3000 + 3 * i + rest;
+    vectors[id] = vector;
+    table.set(String(id), [asFloats(vector)]);
+    const { ids, measured } = tenNearest(table, vectors, { metric: 'L2', vector, effort, subset });
+    expect(ids.map((found) => found % 3)).toEqual(Array(10).fill(rest));
+    expect(ids[0]).toBe(id);
+    expect(measured).toBeLessThanOrEqual(1001 + i);
+  }
+});
+
 it.each(['L2', 'IP'] as const)(
   'an approximate search by %s measures few codes, and finds the nearest',
   (metric) => {

@@ -1,5 +1,5 @@
 import type { Task } from '../../../cluster/long-work.js';
-import { Block } from './block.js';
+import { Block, type Scanned, type Subset } from './block.js';
 import type { CodeTable } from './code-table.js';
 import type { PackedVector } from './encoder.js';
 import type { Frame } from './frame.js';
@@ -18,8 +18,11 @@ export const SCANNING = {
   /** The most candidates of one pass. */
   widest: 65_536,
 };
-/** Other costs, as bytes of codes: for a vector, a candidate, a byte of signs, and making that byte. */
-const COST = { vector: 64, candidate: 1000, signByte: 2, signing: 200 };
+/**
+ * Other costs, as bytes of codes: for a vector, a candidate, a question to a subset, a byte of
+ * signs, and making that byte.
+ */
+const COST = { vector: 64, candidate: 1000, question: 600, signByte: 2, signing: 200 };
 /** The plain loops take so many times as long. */
 const PLAIN_COST = 8;
 /** Each pass keeps so many times the candidates of the one before. */
@@ -45,8 +48,8 @@ export interface NearestQuery {
   /** Allows an approximate search. It is 1 by default, and more finds more. */
   readonly effort?: number | undefined;
   readonly only?: ReadonlySet<string> | undefined;
-  /** No label is wanted for which this returns false. It is asked only about near ones. */
-  readonly accepts?: ((label: string) => boolean) | undefined;
+  /** Like `only`, for a subset that many searches share. The codes of other labels are not measured. */
+  readonly subset?: Subset | undefined;
   /** Lets other work run. */
   pause(): Task<void>;
   /** Runs before each pass, and loads or measures all vectors that the table lacks. */
@@ -106,10 +109,9 @@ export class Nearest {
 
   private *pass(reach: number): Task<Shortlist> {
     const { table, query, given, only } = this;
+    const { subset } = query;
     const isWanted = (label: string): boolean =>
-      (given.size === 0 || !given.has(label)) &&
-      only?.has(label) !== false &&
-      query.accepts?.(label) !== false;
+      (given.size === 0 || !given.has(label)) && only?.has(label) !== false;
     const shortlist = new Shortlist(STREAM_WIDTH, reach, isWanted);
     this.counts.passes++;
     table.touch();
@@ -127,7 +129,9 @@ export class Nearest {
       for (const block of [...table.blocks.values()]) {
         const slots = isSifted && block.isSigned ? 'sifted' : 'all';
         const sifting = slots === 'all' ? 0 : block.labels.length * table.shape.signBytes * COST.signByte;
-        yield* this.spend(sifting + this.scan(block, probe(block.frame), slots, shortlist));
+        const asking = subset === undefined ? 0 : block.learn(subset) * COST.question;
+        const scanning = this.scan(block, probe(block.frame), slots, shortlist, subset !== undefined);
+        yield* this.spend(sifting + asking + scanning);
       }
     shortlist.close();
     return shortlist;
@@ -162,7 +166,7 @@ export class Nearest {
       table.touch();
     };
     const measure: Measure = (label, vectors) => {
-      if (this.only?.has(label) === false || query.accepts?.(label) === false) return;
+      if (this.only?.has(label) === false || query.subset?.has(label) === false) return;
       open ??= this.streamBlock();
       for (const vector of vectors) {
         open.block.write(open.block.take(label), vector);
@@ -187,7 +191,8 @@ export class Nearest {
   private *lookUp(labels: string[], probe: (frame: Frame) => Uint8Array, shortlist: Shortlist): Task<void> {
     for (let i = 0; i < labels.length; i += STRETCH) {
       let cost = STRETCH * COST.candidate;
-      for (const [block, slots] of this.table.slotsOf(labels.slice(i, i + STRETCH)))
+      const some = labels.slice(i, i + STRETCH).filter((label) => this.query.subset?.has(label) !== false);
+      for (const [block, slots] of this.table.slotsOf(some))
         cost += this.scan(block, probe(block.frame), slots, shortlist);
       yield* this.spend(cost);
     }
@@ -205,9 +210,9 @@ export class Nearest {
   }
 
   /** Scans a block, and returns the cost. */
-  private scan(block: Block, probe: Uint8Array, slots: Parameters<Block['scan']>[1], to: Shortlist): number {
+  private scan(block: Block, probe: Uint8Array, slots: Scanned, to: Shortlist, isOfSubset = false): number {
     const { offered } = to;
-    const measured = block.scan(probe, slots, to);
+    const measured = block.scan(probe, slots, to, isOfSubset);
     this.counts.measured += measured;
     return measured * (this.table.shape.width + COST.vector) + (to.offered - offered) * COST.candidate;
   }

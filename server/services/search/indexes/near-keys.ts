@@ -39,7 +39,7 @@ export class NearKeys implements Candidates {
       metric: target.field.metric === 'L2' ? 'L2' : 'IP',
       wanted: this.wanted,
       effort: isExact ? undefined : effortFor(target),
-      accepts: reading.slots && reading.isOwn,
+      subset: reading.slots && { name: reading.slots.text, has: reading.isOwn },
       pause: () => reading.pause(),
       rest: (measure) => table.complete(reading, measure),
     });
