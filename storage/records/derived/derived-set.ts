@@ -47,6 +47,8 @@ export interface RowWatcher {
   replacing?(key: string, record: KeyRecord | null, next: KeyRecord | null): void;
   /** Called when a row, or its deletion, is added to a batch. */
   changed(name: string, key: string, value: string | undefined): void;
+  /** Called when a key's new manifest, or its deletion, is added to a batch. */
+  recounted?(key: string, old: readonly number[], next: readonly number[]): void;
   /** Called when reported changes were not written, or the set is dropped. */
   broke(): void;
 }
@@ -148,6 +150,8 @@ export class DerivedSet {
     const manifest = lend(keys, this.prefix + MANIFEST + key);
     if (next === NO_ROWS) batch.del(manifest);
     else batch.put(manifest, manifestOf(next));
+    if (this.watchers.size === 0) return;
+    for (const watcher of this.watchers) watcher.recounted?.(key, old.counts, next.counts);
   }
 
   writeRow(batch: WriteBatch, name: string, key: string, value: string | undefined): void {

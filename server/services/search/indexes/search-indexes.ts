@@ -239,10 +239,7 @@ export class SearchIndex {
     const { set, share, definition, isAbandoned, now } = this;
     const sum =
       set && share
-        ? yield* sumsOfShare(
-            set.changedSeq <= store.committedSeq,
-            new Reading(this.all.context, set, definition, 0, isAbandoned, now, share),
-          )
+        ? yield* sumsOfShare(new Reading(this.all.context, set, definition, 0, isAbandoned, now, share))
         : (place: number): number => set?.sum(place) ?? 0;
     const from = set?.fillFrom ?? null;
     return {

@@ -1,35 +1,102 @@
 import type { Task } from '../../../../cluster/long-work.js';
-import { type DerivedSet, MANIFEST, parseManifest, SUMS } from '../../../../storage/records/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
+import { MANIFEST, parseManifest, type RowWatcher, SUMS } from '../../../../storage/records/index.js';
 import { COUNTS } from './document-rows.js';
 import { Cursor, READING, type Reading } from './reading.js';
 import { spanOf } from './row-names.js';
 
 type Sum = (place: number) => number;
 
-/** The last count of each index. Libraries ask for it again and again, to learn whether the index exists. */
-const counted = new WeakMap<DerivedSet, { readonly state: string; readonly sum: Sum }>();
-
 /**
- * Returns the index's sums for the reading's slots. The set has only those of all its keys, so this goes
- * through their manifests. The sums of rows and bytes are estimates.
+ * The numbers of documents and failures in some slots. The set has only those of all its keys. So this goes
+ * through the manifests once, and then follows the writes.
  */
-export function* sumsOfShare(isCommitted: boolean, reading: Reading): Task<Sum> {
+class ShareCounts implements RowWatcher {
+  documents = 0;
+  failures = 0;
+  /** Where the first count has got to, and the keys beyond that which a write has counted already. */
+  private counting: { at: string; readonly written: Set<string> } | undefined = {
+    at: MANIFEST,
+    written: new Set(),
+  };
+
+  constructor(
+    private readonly set: Reading['set'],
+    readonly slots: NonNullable<Reading['slots']>,
+  ) {}
+
+  get isComplete(): boolean {
+    return this.counting === undefined;
+  }
+
+  recounted(key: string, old: readonly number[], next: readonly number[]): void {
+    if (!this.slots.has(slotOf(key))) return;
+    const { counting } = this;
+    if (counting === undefined || MANIFEST + key < counting.at || counting.written.has(key))
+      this.add(old, -1);
+    else counting.written.add(key);
+    this.add(next, 1);
+  }
+
+  changed(): void {}
+
+  /** Only a count that is under way still gives its result. */
+  broke(): void {
+    this.set.watchers.delete(this);
+  }
+
+  *count(reading: Reading): Task<void> {
+    const { set } = this;
+    const counting = this.counting!;
+    yield* reading.begin();
+    const needsValues = set.sum(COUNTS.failures) + set.sum(SUMS.unsure) > 0;
+    for (
+      const cursor = new Cursor({ ...spanOf(MANIFEST), needsValues });
+      !cursor.isDone;
+      counting.at = cursor.at
+    )
+      for (const { key, value } of yield* reading.rows(cursor, READING.rows)) {
+        if (!reading.isOwn(key) || counting.written.has(key)) continue;
+        const counts = needsValues ? parseManifest(Buffer.from(value, 'latin1'))?.counts : undefined;
+        if (counts === undefined) this.documents++;
+        else this.add(counts, 1);
+      }
+    this.counting = undefined;
+  }
+
+  private add(counts: readonly number[], sign: number): void {
+    this.documents += sign * (counts[COUNTS.documents] ?? 0);
+    this.failures += sign * (counts[COUNTS.failures] ?? 0);
+  }
+}
+
+/** Returns the index's sums for the reading's slots. Those of rows and bytes are estimates. */
+export function* sumsOfShare(reading: Reading): Task<Sum> {
   const { set } = reading;
-  const state = [reading.slots!.text, set.puts, set.counts].join();
-  const known = counted.get(set);
-  if (known?.state === state) return known.sum;
-  const needsValues = set.sum(COUNTS.failures) + set.sum(SUMS.unsure) > 0;
-  let [documents, failures] = [0, 0];
-  for (const cursor = new Cursor({ ...spanOf(MANIFEST), needsValues }); !cursor.isDone; )
-    for (const { key, value } of yield* reading.rows(cursor, READING.rows)) {
-      if (!reading.isOwn(key)) continue;
-      const counts = needsValues ? parseManifest(Buffer.from(value, 'latin1'))?.counts : undefined;
-      documents += counts === undefined ? 1 : (counts[COUNTS.documents] ?? 0);
-      failures += counts?.[COUNTS.failures] ?? 0;
-    }
+  const { documents, failures } =
+    completeCounts(reading).find(({ slots }) => slots.text === reading.slots!.text) ??
+    (yield* countAnew(reading));
   const sums = set.counts.map((all) => Math.round((all * documents) / (set.sum(COUNTS.documents) || 1)));
   [sums[COUNTS.documents], sums[COUNTS.failures]] = [documents, failures];
-  const sum: Sum = (place) => sums[place] ?? 0;
-  if (isCommitted) counted.set(set, { state, sum });
-  return sum;
+  // The counts may include a commit that is under way.
+  yield* reading.begin();
+  return (place) => sums[place] ?? 0;
+}
+
+function completeCounts({ set }: Reading): ShareCounts[] {
+  return [...set.watchers].filter((one): one is ShareCounts => one instanceof ShareCounts && one.isComplete);
+}
+
+/** The new counts take the place of those of other slots. */
+function* countAnew(reading: Reading): Task<ShareCounts> {
+  const { watchers } = reading.set;
+  const counts = new ShareCounts(reading.set, reading.slots!);
+  watchers.add(counts);
+  try {
+    yield* counts.count(reading);
+  } finally {
+    if (!counts.isComplete) watchers.delete(counts);
+  }
+  for (const other of completeCounts(reading)) if (other !== counts) watchers.delete(other);
+  return counts;
 }
