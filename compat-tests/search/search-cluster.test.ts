@@ -291,6 +291,14 @@ describe.each([
     }
   });
 
+  it('an aggregation keeps none of the rows before its page', async () => {
+    await fill(cluster.nodes[0], 180, ` text ${'x'.repeat(100_000)}`);
+    for (const page of ['170 2', '90 2']) {
+      const [reply] = await ask(cluster.nodes[0], `FT.AGGREGATE idx * LOAD 1 text LIMIT ${page}`);
+      expect(reply.replace(/x{100000}/g, 'x').slice(0, 300)).toMatch(/^\[\d+ \[text x\] \[text x\]\]$/);
+    }
+  });
+
   it('an aggregation sees no half of a transaction that replaces more than its memory holds', async () => {
     const node = cluster.nodes[0];
     const keys = ['doc:0', 'doc:500', 'doc:999'];

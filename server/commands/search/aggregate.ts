@@ -1,7 +1,8 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { AggregateRequest, NO_CURSOR, type Value } from '../../services/search/aggregate/index.js';
+import { AggregateRequest, NO_CURSOR } from '../../services/search/aggregate/index.js';
 import { shown } from '../../services/search/query/index.js';
-import { itemsIn, partsOfItems } from '../../services/search/shares/index.js';
+import { mergeShares, partsOfItems, windowIn } from '../../services/search/shares/index.js';
+import { commandBytes } from '../../settings/config/index.js';
 import { indexRead } from './index-read.js';
 import { SEARCH_ROW } from './search-row.js';
 
@@ -15,11 +16,13 @@ const aggregate = indexRead({
   timeoutOf: (definition, argv) => new AggregateRequest(definition, argv).options.timeoutMs,
   answer: (read) => read.server.aggregator.aggregate(read),
   shared: {
-    share: (read) => read.server.aggregator.share(read, (items) => read.send(partsOfItems(items))),
+    share: (read) =>
+      read.server.aggregator.share(read, windowIn(read.wish), (items) => read.send(partsOfItems(items))),
     *join(join) {
-      const { aggregator } = join.server;
-      const aggregation = aggregator.join(join.index.definition, join.argv, join.mostBytes);
-      yield* itemsIn<Value>(join, yield* join.gather(), (saved) => aggregation.merge(saved));
+      const { aggregator, settings } = join.server;
+      const aggregation = yield* mergeShares(join, join.isLarge, commandBytes(settings.values), (window) =>
+        aggregator.join(join.index.definition, join.argv, join.mostBytes, window),
+      );
       const index = { id: join.server.search.localId(join.index) };
       for (const _ of aggregator.finish({ index, reply: join.reply }, aggregation)) yield* join.pause();
     },

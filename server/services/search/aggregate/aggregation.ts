@@ -3,7 +3,7 @@ import { RowBudget } from './budget.js';
 import { Plan } from './plan.js';
 import type { AggregateRequest } from './request.js';
 import { Result } from './result.js';
-import type { Stage } from './stages.js';
+import { KeyPage, type KeyWindow, type Stage } from './stages.js';
 import { HIDDEN, type Row, shownName, type Value } from './values.js';
 
 /**
@@ -21,9 +21,15 @@ export class Aggregation {
     mostBytes: number,
     random: () => number,
     hasShares = false,
+    window?: KeyWindow,
   ) {
     this.budget = new RowBudget(mostBytes);
-    this.plan = new Plan(request, this.budget, random, hasShares);
+    this.plan = new Plan(request, this.budget, random, hasShares, window);
+  }
+
+  /** Set if the shares send a page in the order of their keys. */
+  get page(): KeyPage | undefined {
+    return this.plan.arrival instanceof KeyPage ? this.plan.arrival : undefined;
   }
 
   /** Takes the hits that an index has cached. It is undefined if the order of the hits selects the rows. */
@@ -77,6 +83,9 @@ export class Aggregation {
   /** Empties the stages that keep rows. The caller may pause after each row. */
   *finish(): Generator<void> {
     const { stages, grouped, arrival } = this.plan;
+    const { page } = this;
+    if (page !== undefined && page.skipped > 0)
+      stages[stages.indexOf(page) + 1].push(new Map(), page.skipped);
     for (const [at, stage] of stages.entries())
       for (const row of stage.drain?.() ?? []) {
         this.budget.nextRow();

@@ -6,6 +6,7 @@ import { Aggregation } from './aggregation.js';
 import { Cursors } from './cursors.js';
 import { AggregateRequest } from './request.js';
 import { writePage } from './result.js';
+import type { KeyWindow } from './stages.js';
 
 /** An aggregation may keep this part of a read's memory. The rest is for the index and the reply. */
 const ROWS_SHARE = 1 / 2;
@@ -52,17 +53,24 @@ export class Aggregator {
   }
 
   aggregate(call: AggregateCall): void {
-    this.collect(call, false, (aggregation) => this.inSlices(call, this.finish(call, aggregation)));
+    const aggregation = this.begin(call.index.definition, call.argv, call.mostBytes, false);
+    this.collect(call, aggregation, () => this.inSlices(call, this.finish(call, aggregation)));
   }
 
   /** Runs a leader's share. `send` gets the items for `Aggregation.merge`, and ends the call. */
-  share(call: AggregateCall, send: (items: Iterable<unknown>) => void): void {
-    this.collect(call, true, (aggregation) => send(aggregation.save()));
+  share(call: AggregateCall, window: KeyWindow | undefined, send: (items: Iterable<unknown>) => void): void {
+    const aggregation = this.begin(call.index.definition, call.argv, call.mostBytes, true, window);
+    this.collect(call, aggregation, () => send(aggregation.save()));
   }
 
   /** Returns the aggregation that merges all shares. It must then go to `finish`. */
-  join(definition: IndexDefinition, argv: readonly string[], mostBytes: number): Aggregation {
-    return this.begin(definition, argv, mostBytes, true);
+  join(
+    definition: IndexDefinition,
+    argv: readonly string[],
+    mostBytes: number,
+    window?: KeyWindow,
+  ): Aggregation {
+    return this.begin(definition, argv, mostBytes, true, window);
   }
 
   private begin(
@@ -70,19 +78,25 @@ export class Aggregator {
     argv: readonly string[],
     mostBytes: number,
     hasShares: boolean,
+    window?: KeyWindow,
   ): Aggregation {
     const request = new AggregateRequest(definition, argv);
-    return new Aggregation(request, shareOf(mostBytes, ROWS_SHARE), () => this.random.next(), hasShares);
+    return new Aggregation(
+      request,
+      shareOf(mostBytes, ROWS_SHARE),
+      () => this.random.next(),
+      hasShares,
+      window,
+    );
   }
 
-  private collect(call: AggregateCall, isShare: boolean, done: (aggregation: Aggregation) => void): void {
-    const { index, argv, mostBytes } = call;
-    const aggregation = this.begin(index.definition, argv, mostBytes, isShare);
+  private collect(call: AggregateCall, aggregation: Aggregation, done: () => void): void {
+    const { index, mostBytes } = call;
     index.each(
       aggregation.request.selection,
       mostBytes - shareOf(mostBytes, ROWS_SHARE),
       (hit) => aggregation.add(hit),
-      (error) => (error === null ? done(aggregation) : call.fail(error)),
+      (error) => (error === null ? done() : call.fail(error)),
       aggregation.sink,
     );
   }

@@ -5,8 +5,8 @@ import { type Expression, parseExpression } from './expression.js';
 import { RowLoader } from './loader.js';
 import { reducerOf } from './reducers.js';
 import { type AggregateRequest, type ArrangeStep, type GroupStep, type Step, withoutAt } from './request.js';
-import { Grouping, Limit, Sort, type Stage } from './stages.js';
-import { compare, HIDDEN, isTrue, ORIGIN, type Row, shownName, sortOrder } from './values.js';
+import { compareOrigins, Grouping, KeyPage, type KeyWindow, Limit, Sort, type Stage } from './stages.js';
+import { compare, HIDDEN, isTrue, type Row, shownName, sortOrder } from './values.js';
 
 /** The number of rows that a SORTBY without MAX or LIMIT gives. */
 const DEFAULT_SORTED = 10;
@@ -38,30 +38,30 @@ export class Plan {
     private readonly budget: RowBudget,
     private readonly random: () => number,
     private readonly hasShares: boolean,
+    private readonly window: KeyWindow | undefined,
   ) {
     this.loader = new RowLoader(request, budget);
     this.columns = new Set(this.loader.readers.keys());
     const { knn } = request.selection.query;
     if (hasShares && knn !== undefined) {
       this.loader.readers.set(DISTANCE, { read: (hit) => hit.distances.get(knn.alias) });
-      this.addArrival(
-        knn.count,
-        (a, b) => compare(a.get(DISTANCE)!, b.get(DISTANCE)!) || compareOrigins(a, b),
-      );
+      const order = (a: Row, b: Row): number =>
+        compare(a.get(DISTANCE)!, b.get(DISTANCE)!) || compareOrigins(a, b);
+      this.addArrival(new Sort(order, knn.count, budget));
     }
     for (const step of request.steps) this.add(step);
   }
 
   /** The rows of all documents are in the order of their keys, so a share can stop at the page's end. */
-  private addPageByKey(end: number): void {
+  private addPageByKey(offset: number, count: number): void {
     const { countsAll, selection } = this.request;
     this.dependsOnOrder = selection.query.root.kind === 'all' && !countsAll;
-    this.addArrival(end, compareOrigins);
+    this.addArrival(new KeyPage(offset, count, this.budget, this.window));
   }
 
-  private addArrival(count: number, order: (a: Row, b: Row) => number): void {
-    this.arrival = new Sort(order, count, this.budget);
-    this.stages.push(this.arrival);
+  private addArrival(arrival: Sort): void {
+    this.arrival = arrival;
+    this.stages.push(arrival);
     this.loader.keepsOrigin = true;
   }
 
@@ -148,8 +148,7 @@ export class Plan {
       this.loader.keepsOrigin ||= this.grouped === 0;
       this.isSorted = true;
     } else if (byOrigin && count > 0 && !this.hasShares) this.dependsOnOrder = true;
-    else if (byOrigin && count > 0 && !this.stages.some(({ save }) => save))
-      this.addPageByKey(offset + count);
+    else if (byOrigin && count > 0 && !this.stages.some(({ save }) => save)) this.addPageByKey(offset, count);
     this.stages.push(new Limit(offset, offset + count));
   }
 
@@ -168,10 +167,6 @@ export class Plan {
       this.columns.add(name);
     else throw new CommandError(`Property \`${shown(name)}\` not loaded nor in ${where}`);
   }
-}
-
-function compareOrigins(a: Row, b: Row): number {
-  return compare(a.get(ORIGIN)!, b.get(ORIGIN)!);
 }
 
 function move(row: Row, from: string, to: string): void {

@@ -8,14 +8,16 @@ import { identityOf, numberIn, type Row, sizeOf, sortOrder, VALUE_BYTES, type Va
 const MAX_SAMPLE = 1000;
 /** A number in a growing array, and in its sorted copy. */
 const NUMBER_BYTES = 24;
+/** A piece of a saved list is full at this size. */
+const PIECE_BYTES = 64 * 1024;
 
 /** The state of one reducer in one group. */
 export interface Accumulator {
   /** `count` equal rows come as one only if no reducer reads a property. */
   add(row: Row, count: number): void;
   result(): Value;
-  /** Returns the state that a share sends. */
-  save(): Value[];
+  /** Gives the state that a share sends, in at least one piece. Each goes to `merge`. */
+  save(): Iterable<Value[]>;
   merge(saved: Value[]): void;
 }
 
@@ -38,7 +40,7 @@ function count(): Accumulator {
       rows += more;
     },
     result: () => rows,
-    save: () => [rows],
+    save: () => [[rows]],
     merge: ([more]) => {
       rows += more as number;
     },
@@ -72,7 +74,7 @@ interface Statistic {
 function ofNumbers(make: () => Statistic): Maker {
   return (property) => {
     const statistic = make();
-    return { ...statistic, add: eachNumber(property, statistic.add) };
+    return { ...statistic, add: eachNumber(property, statistic.add), save: () => [statistic.save()] };
   };
 }
 
@@ -137,6 +139,19 @@ function deviation(): Statistic {
   return { add, merge, result, save: () => [seen, mean, squares] };
 }
 
+function* inPieces(values: Iterable<Value>): Iterable<Value[]> {
+  let [piece, bytes] = [[] as Value[], 0];
+  for (const value of values) {
+    if (bytes >= PIECE_BYTES) {
+      yield piece;
+      [piece, bytes] = [[], 0];
+    }
+    piece.push(value);
+    bytes += sizeOf(value);
+  }
+  yield piece;
+}
+
 function distinct(end: (values: Map<string, Value>) => Value): Maker {
   return (property, { budget }) => {
     const values = new Map<string, Value>();
@@ -149,7 +164,7 @@ function distinct(end: (values: Map<string, Value>) => Value): Maker {
     return {
       add: eachValue(property, take),
       result: () => end(values),
-      save: () => [...values.values()],
+      save: () => inPieces(values.values()),
       merge: (saved) => saved.forEach(take),
     };
   };
@@ -164,7 +179,7 @@ function quantile(share: number): Maker {
     };
     return {
       add: eachNumber(property, take),
-      save: () => numbers,
+      save: () => inPieces(numbers),
       merge: (saved) => (saved as number[]).forEach(take),
       result: () =>
         new Float64Array(numbers).sort()[Math.max(0, Math.ceil(share * numbers.length) - 1)] ?? NaN,
@@ -196,7 +211,7 @@ function sample(size: number): Maker {
       }
       budget.keep(sizeOf(chosen));
     };
-    return { add, merge, result: () => chosen, save: () => [seen, ...chosen] };
+    return { add, merge, result: () => chosen, save: () => [[seen, ...chosen]] };
   };
 }
 
@@ -213,7 +228,7 @@ function first(by: string | undefined, isDescending: boolean): Maker {
     return {
       add: (row) => take(row.get(property) ?? null, by === undefined ? null : (row.get(by) ?? null)),
       result: () => best[0],
-      save: () => best,
+      save: () => [best],
       merge: ([value, rank]) => take(value, rank),
     };
   };

@@ -2,7 +2,7 @@
 import { Best } from '../../../../storage/values/index.js';
 import type { RowBudget } from './budget.js';
 import type { Accumulator, Reducer } from './reducers.js';
-import { identityOf, ORIGIN, type Row, sizeOf, sizeOfRow, type Value } from './values.js';
+import { compare, identityOf, ORIGIN, type Row, sizeOf, sizeOfRow, type Value } from './values.js';
 
 /** The estimated memory of a group, and again of each of its accumulators. */
 const GROUP_BYTES = 400;
@@ -66,7 +66,7 @@ interface Ranked {
 export class Sort implements Stage {
   cut = 0;
   private seen = 0;
-  private readonly best: Best<Ranked>;
+  protected readonly best: Best<Ranked>;
 
   constructor(
     order: (a: Row, b: Row) => number,
@@ -111,6 +111,58 @@ export class Sort implements Stage {
   }
 }
 
+export function compareOrigins(a: Row, b: Row): number {
+  return compare(a.get(ORIGIN)!, b.get(ORIGIN)!);
+}
+
+/** Which rows a round of `KeyPage` keeps: the first `room` from a key on, or only their keys. */
+export interface KeyWindow {
+  readonly from: string;
+  readonly room: number;
+  readonly hasOnlyKeys: boolean;
+}
+
+/** With shards, puts the rows ahead of a LIMIT without SORTBY into the order of their keys. */
+export class KeyPage extends Sort {
+  /** The number of rows before the window. */
+  skipped = 0;
+
+  constructor(
+    readonly offset: number,
+    readonly count: number,
+    budget: RowBudget,
+    private readonly window: KeyWindow = { from: '', room: offset + count, hasOnlyKeys: false },
+  ) {
+    super(compareOrigins, window.room, budget);
+  }
+
+  override push(row: Row): boolean {
+    const key = row.get(ORIGIN) as string;
+    if (key >= this.window.from) return super.push(this.window.hasOnlyKeys ? new Map([[ORIGIN, key]]) : row);
+    this.skipped++;
+    return false;
+  }
+
+  override *save(): Iterable<Value | undefined> {
+    yield String(this.skipped);
+    yield* super.save();
+  }
+
+  override merge(saved: Value): void {
+    if (typeof saved === 'string') this.skipped += Number(saved);
+    else super.merge(saved);
+  }
+
+  get size(): number {
+    return this.best.size;
+  }
+
+  /** Removes the last row of the window, and returns its key. */
+  takeLastKey(): string | undefined {
+    return this.best.takeWorst()?.row.get(ORIGIN) as string | undefined;
+  }
+}
+
 interface Group {
   readonly values: Value[];
   readonly accumulators: readonly Accumulator[];
@@ -146,16 +198,24 @@ export class Grouping implements Stage {
     }
   }
 
+  /** A large group takes several items. Null stands for an accumulator that has no further piece. */
   *save(): Iterable<Value> {
     for (const [identity, { values, accumulators }] of this.groups) {
       this.groups.delete(identity);
-      yield [values, ...accumulators.map((each) => each.save())];
+      const savers = accumulators.map((each) => each.save()[Symbol.iterator]());
+      const next = (): Value[] => savers.map((saver) => saver.next().value ?? null);
+      let pieces = next();
+      do {
+        yield [values, ...pieces];
+        pieces = next();
+      } while (pieces.some((piece) => piece !== null));
     }
   }
 
   merge(saved: Value): void {
-    const [values, ...states] = saved as Value[][];
-    for (const [i, accumulator] of this.groupOf(values).accumulators.entries()) accumulator.merge(states[i]);
+    const [values, ...states] = saved as [Value[], ...(Value[] | null)[]];
+    for (const [i, accumulator] of this.groupOf(values).accumulators.entries())
+      if (states[i] !== null) accumulator.merge(states[i]);
   }
 
   /** A row with lists belongs to one group for each combination of their items. */

@@ -25,9 +25,11 @@ export const PAGING = {
   spareHits: 100,
   /** The second round asks for so many documents on each side of the page, in case writes have moved it. */
   margin: 16,
+  /** A round of an aggregation that asks only for keys allows so much memory for each. */
+  keyBytes: 2048,
 };
 /** Each further round has a margin so many times as wide. */
-const WIDENING = 8;
+export const WIDENING = 8;
 /** The memory of a rank, beyond its key. */
 const RANK_BYTES = 200;
 /** The key of a part with a written hit begins with this. */
