@@ -30,6 +30,9 @@ export interface VotedWorld extends ChangeWorld {
   readonly isJoining: () => boolean;
 }
 
+/** A node's word that it has every value that was chosen with its vote. */
+export type Witness = readonly [name: string, epoch: number];
+
 /** Callbacks for the part that uses the fact's text. */
 export interface FactListener {
   changed(): void;
@@ -122,6 +125,27 @@ export class VotedFact implements NodePart {
         count();
       });
     count();
+  }
+
+  /** Returns null if this node may lack a value for which it has voted. */
+  get witness(): Witness | null {
+    const { node } = this.world;
+    if (!node.ready || !this.voter.isCaughtUp) return null;
+    const { members, self, epoch } = node.topology;
+    return [members[self].name, epoch];
+  }
+
+  /**
+   * Whether one of these nodes has had every confirmed change. What all of them have read in their `text` is
+   * then as fresh as after a `refresh`.
+   */
+  isQuorum(witnesses: readonly (Witness | null)[]): boolean {
+    const { node } = this.world;
+    if (!node.ready) return false;
+    const answers = new Map<PeerId, boolean>();
+    for (const one of witnesses)
+      if (one?.[1] === node.topology.epoch) answers.set(node.topology.numberOf(one[0])!, true);
+    return this.voter.isRingQuorum(answers);
   }
 
   /**

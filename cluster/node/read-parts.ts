@@ -44,6 +44,7 @@ export class ReadParts {
 interface OtherParts {
   readonly node: Node;
   readonly registers: Registers;
+  readonly reads: ReadParts;
   readonly searchIndexes: VotedFact;
   readonly sweeper: Sweeper;
 }
@@ -51,11 +52,12 @@ interface OtherParts {
 export function makeLeaderReads(
   { nodeId, startNumber, settings }: NodeInputs,
   context: NodeContext,
-  { node, registers, searchIndexes, sweeper }: OtherParts,
+  { node, registers, reads, searchIndexes, sweeper }: OtherParts,
 ): LeaderReads {
   const mayRenew = (now: number): boolean =>
     node.coordinator.holds.current?.mayRenewExpired(now, sweeper.unsweptFrom) === true;
   const world = { ...context, node, requestTimeout: settings.requestTimeout, mayRenew };
-  const barrier = new ReadBarrier(node, registers, proposerName(nodeId, startNumber), searchIndexes);
+  const proposer = proposerName(nodeId, startNumber);
+  const barrier = new ReadBarrier(node, registers, reads.leased, proposer, searchIndexes);
   return new LeaderReads(world, new ReadJobs(world, barrier, `${nodeId}.${startNumber}`));
 }

@@ -32,6 +32,8 @@ export interface LeaderRead {
   readonly isEnclosed: boolean;
   /** The time of that script or transaction, in Unix ms, if the read is to judge expiry by it. */
   readonly now?: number;
+  /** True if a read of some slots may rest on the read lease, and so on the rates of clocks. */
+  readonly mayUseLease?: boolean | undefined;
   /**
    * Set if the read is of something that stays on a former leader, such as a cursor. Returns true for the
    * result of a node that lacks it. The replicas are then asked one by one. With shards any member may have
@@ -85,13 +87,23 @@ export class LeaderReads implements NodePart {
   ) {}
 
   start(read: LeaderRead): void {
-    const question = `${this.jobs.newName(read.share?.slots, read.isEnclosed, read.now)} ${read.request}`;
+    const question = `${this.jobs.newName(read.share?.slots, read)} ${read.request}`;
     const sinceMs = this.world.clock.elapsed();
     const asking: Asking = { read, question, sinceMs, majorityMs: sinceMs, tries: 0 };
     const { unsharded, self, peers } = this.world.node.topology;
     if (unsharded || read.isMiss === undefined) return this.ask(asking);
     asking.miss = { result: '', unasked: [...peers], isInDoubt: false };
     this.ask(asking, self);
+  }
+
+  /** Runs a short read of something that stays on this member. The result is undefined if none comes. */
+  askMember(member: PeerId, request: string, done: (result: string | undefined) => void): void {
+    const question = `${Asked.AsFormerLeader}${this.jobs.newName()} ${request}`;
+    const take = (answer: string | null): void =>
+      done(answer?.[0] === Told.Done ? answer.slice(1) : undefined);
+    if (member === this.world.node.topology.self) this.jobs.answer(question, take);
+    else if (this.world.node.isUp(member)) this.world.node.query(member, LEADER_READ_QUERY, question, take);
+    else done(undefined);
   }
 
   /**

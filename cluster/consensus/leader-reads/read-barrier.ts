@@ -1,6 +1,7 @@
-import { NOBODY, ONLY_SHARD } from '../../ring/index.js';
+import { NOBODY, ONLY_SHARD, QUORUM } from '../../ring/index.js';
 import type { PeerId, Peers } from '../../rpc/index.js';
 import { isMajority, otherReplicas } from '../leader/round-time.js';
+import type { LeasedReads } from '../read-lease/leased-reads.js';
 import type { Registers } from '../registers.js';
 import type { SlotRanges } from './slot-ranges.js';
 
@@ -14,7 +15,7 @@ const NO_FACT = { refresh: (done: Checked): void => done(true) };
 
 /**
  * Finds out whether this node may read all keys of a shard from its own records, like Raft's read index.
- * It uses no clock.
+ * It uses no clock, unless a check of slots allows the read lease.
  *
  * Promise: after a `check` has succeeded, this node has every write that a majority had acknowledged when the
  * check began, and every confirmed change of `fact`.
@@ -23,6 +24,7 @@ export class ReadBarrier {
   constructor(
     private readonly node: Peers,
     private readonly registers: Pick<Registers, 'follows' | 'shardLeader' | 'whenCurrent'>,
+    private readonly leases: Pick<LeasedReads, 'leaseAt'>,
     private readonly proposer: string,
     private readonly fact: { refresh(done: Checked): void },
     private readonly slot: number = ONLY_SHARD,
@@ -30,7 +32,7 @@ export class ReadBarrier {
 
   /** Returns the barrier of the shard that has this slot. */
   of(slot: number): ReadBarrier {
-    return new ReadBarrier(this.node, this.registers, this.proposer, this.fact, slot);
+    return new ReadBarrier(this.node, this.registers, this.leases, this.proposer, this.fact, slot);
   }
 
   private get shard(): number {
@@ -61,17 +63,18 @@ export class ReadBarrier {
    * Checks the shards of these slots, without the fact. Where each slot has a register of its own no leader
    * catches up, so the check promises only that this node is a replica.
    */
-  checkSlots(slots: SlotRanges, done: Checked): void {
-    const { node, registers, proposer } = this;
+  checkSlots(slots: SlotRanges, done: Checked, mayUseLease = false): void {
+    const { node, registers, leases, proposer } = this;
     const { topology } = node;
     if (!topology.alone && !topology.hasSteps) return done(slots.areHeld(topology));
     const shards = new Set(slots.samples(topology).map((slot) => topology.shardOf(slot)));
     const results: boolean[] = [];
+    const count: Checked = (isTrue) => {
+      if (results.push(isTrue) < shards.size) return;
+      done(results.every(Boolean) && node.topology.shards === topology.shards);
+    };
     for (const shard of shards)
-      new ReadBarrier(node, registers, proposer, NO_FACT, shard).check((isTrue) => {
-        if (results.push(isTrue) < shards.size) return;
-        done(results.every(Boolean) && node.topology.shards === topology.shards);
-      });
+      new ReadBarrier(node, registers, leases, proposer, NO_FACT, shard).check(count, mayUseLease);
   }
 
   /**
@@ -93,7 +96,7 @@ export class ReadBarrier {
   }
 
   /** If the check fails on the `leader`, that node sets out to win a majority and to catch up. */
-  check(done: Checked): void {
+  check(done: Checked, mayUseLease = false): void {
     const { alone, hasSteps, self } = this.node.topology;
     if (alone) return this.registers.whenCurrent(done);
     const tenure = this.steadyTenure();
@@ -105,7 +108,8 @@ export class ReadBarrier {
     const count: Checked = (isTrue) => {
       if (results.push(isTrue) === 3) done(results.every(Boolean) && this.steadyTenure() === tenure);
     };
-    this.confirmLead(tenure, count);
+    if (mayUseLease && this.leases.leaseAt(this.shard, QUORUM)?.isHeld()) count(true);
+    else this.confirmLead(tenure, count);
     this.fact.refresh(count);
     this.registers.whenCurrent(count);
   }

@@ -30,6 +30,8 @@ export const WALK = 'walk ';
 
 /** The name of a read has this if a script or transaction waits for the read. That one's time may follow. */
 const ENCLOSED = '!';
+/** The name of a read has this if the read lease may stand in for the barrier's round trip. */
+const LEASED = '~';
 
 /** A question without a result is answered after this many ms, so that its sender does not time out. */
 const HOLD_MS = 250;
@@ -72,6 +74,13 @@ export interface ReadJob {
   giveUp(): void;
 }
 
+/** What a read's name tells its leader. `LeaderRead` describes the fields. */
+interface ReadMarks {
+  readonly isEnclosed?: boolean;
+  readonly now?: number;
+  readonly mayUseLease?: boolean | undefined;
+}
+
 interface Job extends ReadJob {
   name: string;
   now: number;
@@ -110,8 +119,8 @@ export class ReadJobs {
     private readonly process: string,
   ) {}
 
-  newName(slots?: SlotRanges, isEnclosed = false, now?: number): string {
-    const mark = isEnclosed ? `${ENCLOSED}${now ?? ''}` : '';
+  newName(slots?: SlotRanges, { isEnclosed, now, mayUseLease }: ReadMarks = {}): string {
+    const mark = (mayUseLease ? LEASED : '') + (isEnclosed ? `${ENCLOSED}${now ?? ''}` : '');
     const name = `${this.process}.${this.world.requests.next()}${mark}${TAKES_PIECES}`;
     return slots === undefined ? name : `${slots.text}@${name}`;
   }
@@ -218,8 +227,9 @@ export class ReadJobs {
       for (const job of due) this.begin(job, begunAt);
       if (due.length === covered.length) this.check();
     };
+    const mayUseLease = covered.every(({ name }) => name.includes(LEASED));
     if (slots === undefined) this.barrier.check((isPassed) => checked(isPassed && this.hasAllSlots));
-    else this.barrier.checkSlots(slots, checked);
+    else this.barrier.checkSlots(slots, checked, mayUseLease);
   }
 
   private get hasAllSlots(): boolean {

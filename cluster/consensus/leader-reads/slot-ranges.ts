@@ -6,6 +6,10 @@ import { lacksWriters } from '../../rpc/index.js';
 export class SlotRanges {
   static readonly ALL: SlotRanges = new SlotRanges([0, SLOTS]);
 
+  /** A leader is asked for the same slots again and again, and need not make their `marks` each time. */
+  private static lastParsed = SlotRanges.ALL;
+
+  private written: string | undefined;
   private marked: Uint8Array | undefined;
   private listed: number[] | undefined;
 
@@ -13,7 +17,10 @@ export class SlotRanges {
   private constructor(private readonly bounds: number[]) {}
 
   static parse(text: string): SlotRanges {
-    return text === SlotRanges.ALL.text ? SlotRanges.ALL : new SlotRanges(text.split(',').map(Number));
+    if (text === SlotRanges.ALL.text) return SlotRanges.ALL;
+    if (text !== SlotRanges.lastParsed.text)
+      SlotRanges.lastParsed = new SlotRanges(text.split(',').map(Number));
+    return SlotRanges.lastParsed;
   }
 
   static between(first: number, end: number): SlotRanges {
@@ -50,7 +57,8 @@ export class SlotRanges {
   }
 
   get text(): string {
-    return this.bounds.join();
+    this.written ??= this.bounds.join();
+    return this.written;
   }
 
   get first(): number {

@@ -1,12 +1,21 @@
 import { CatchUp } from '../../../cluster/consensus/leader/catch-up.js';
 import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
+import { ReadLease } from '../../../cluster/consensus/read-lease/read-lease.js';
 import { VotedFact } from '../../../cluster/facts/voted-fact.js';
 import { AutoSharding } from '../../../cluster/rebalance/auto-sharding.js';
 import { Bitmap } from '../../../server/services/search/indexes/cache/bitmap.js';
 import { CachedIndex } from '../../../server/services/search/indexes/cache/cached-index.js';
 import { DocumentTable } from '../../../server/services/search/indexes/cache/document-table.js';
 import { inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
-import { cachedSearches, deposedLeader, leaderBehind, missedDefinition, shardingRace } from './scenes.js';
+import {
+  cachedSearches,
+  deposedLeader,
+  deposedWithLease,
+  leaderBehind,
+  leaderOfOldDefinitions,
+  missedDefinition,
+  shardingRace,
+} from './scenes.js';
 
 /** Deliberate bugs in the way of a search through the cluster. */
 export const searchMutants: readonly Mutant[] = [
@@ -18,6 +27,15 @@ export const searchMutants: readonly Mutant[] = [
   ),
   inScene('search: old definitions', 'the leader trusts its own list of indexes', missedDefinition, () =>
     replace(VotedFact.prototype, 'refresh', () => (done: (isFresh: boolean) => void) => done(true)),
+  ),
+  inScene(
+    'search: lease for ever',
+    'a leader searches after its read lease has ended',
+    deposedWithLease,
+    () => replace(ReadLease.prototype, 'isHeld', () => () => true),
+  ),
+  inScene('search: few witnesses', 'a minority vouches for a definition', leaderOfOldDefinitions, () =>
+    replace(VotedFact.prototype, 'isQuorum', () => () => true),
   ),
   inScene('search: sharded anyway', 'an index does not stop sharding that has begun', shardingRace, () =>
     replaceGetter(AutoSharding.prototype, 'vetoes', () => false),

@@ -1,8 +1,10 @@
 import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
+import { grow } from '../growth/cut-scenes.js';
 import { simulate } from '../simulation.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { messagesOf } from '../world/rough-frames.js';
+import type { SimSettings } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 
 export const CREATE = 'FT.CREATE idx PREFIX 1 doc: SCHEMA color TAG';
@@ -27,6 +29,46 @@ export class SearchScene extends ThreeNodes {
       message[LENGTH_BYTES] !== Message.Query || passes(message[LENGTH_BYTES + 5]);
     this.world.network.meddle = (frame) => Buffer.concat([...messagesOf(frame)].filter(isKept));
   }
+}
+
+/** A cluster with shards and one red document. */
+export function withShards(seed: number, nodes = 3, settings: Partial<SimSettings> = {}): SearchScene {
+  const scene = new SearchScene(seed, { sharding: 'consensus', sloppy: 'default', ...settings });
+  if (nodes > 3) grow(scene.world, nodes - 3);
+  return scene.indexed();
+}
+
+/** Like `deposedLeader`, for the leader of a shard whose searches have got it a read lease. */
+export function deposedWithLease(seed: number): readonly string[] {
+  const scene = withShards(seed);
+  const [leader, rival] = scene.world.lineOf('doc:2');
+  for (let i = 0; i < 5; i++) scene.ask(leader, COUNT);
+  scene.world.network.cutBoth(leader.address, rival.address);
+  const { node } = rival.instance!;
+  Object.assign(node.forwarder, { ownerOf: () => node.topology.self });
+  scene.expect("the rival's write", scene.ask(rival, 'HSET doc:2 color red'), '1');
+  scene.expect('the search', scene.ask(leader, COUNT), '[2]');
+  return scene.violations;
+}
+
+/** One node leads all shards, and hears of no change of the indexes until it asks. */
+export function leaderOfOldDefinitions(seed: number): readonly string[] {
+  const scene = withShards(seed);
+  const { world, first, second } = scene;
+  scene.ask(second, 'FT.CREATE none PREFIX 1 none: SCHEMA color TAG', 'FT.ALIASADD a none');
+  for (const { instance } of world.nodes) {
+    const { topology } = instance!.node;
+    const { busAddress } = first.instance!.node.topology.members[first.instance!.node.topology.self];
+    const leader = topology.members.findIndex((member) => member.busAddress === busAddress);
+    Object.assign(topology, { firstLive: topology.firstLive.map(() => leader) });
+  }
+  scene.expect('the first search', scene.ask(first, 'FT.SEARCH a * LIMIT 0 0'), '[0]');
+  first.instance!.assembly.searchIndexes.answer = (_, reply) => reply('');
+  scene.ask(second, 'FT.ALIASUPDATE a idx');
+  scene.expect('the search by the alias', scene.ask(first, 'FT.SEARCH a * LIMIT 0 0'), '[1]');
+  scene.ask(second, 'FT.ALTER idx SCHEMA ADD n NUMERIC');
+  scene.expect('the search of a new field', scene.ask(first, 'FT.SEARCH idx @n:[1,2] DIALECT 2'), '[0]');
+  return scene.violations;
 }
 
 /** The cache answers all searches, while documents expire and are flushed. No node fails. */

@@ -2,13 +2,19 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MomentTry } from '../../../cluster/keyspace/moments/moment-try.js';
 import { TransactionSender } from '../../../cluster/transactions/sender.js';
+import { Block } from '../../../server/services/nearest/block.js';
+import { Queries } from '../../../server/services/queries/queries.js';
 import { SHARE, ShareOutput } from '../../../server/services/queries/share-output.js';
+import { type KeyPage, Sort } from '../../../server/services/search/aggregate/stages.js';
+import type { Row } from '../../../server/services/search/aggregate/values.js';
 import { CHOICE } from '../../../server/services/search/indexes/cache/choice.js';
+import { READING, Reading } from '../../../server/services/search/indexes/reading.js';
 import { SearchIndex } from '../../../server/services/search/indexes/search-indexes.js';
 import { PAGING } from '../../../server/services/search/shares/search-shares.js';
+import { commandBytes } from '../../../server/settings/config/index.js';
 import { around, replace, replaceGetter } from '../mutants/mutant.js';
 import { runSeed } from '../run-seed.js';
-import { Shards } from '../shards/scenes.js';
+import { Shards, topologyOf } from '../shards/scenes.js';
 import { A, Across, B, ROUNDS_MS } from '../transactions/scenes.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { SimRandom } from '../world/sim-random.js';
@@ -37,6 +43,10 @@ const QUERIES = [
   'FT.TAGVALS i n',
   'FT.AGGREGATE i * LIMIT 0 0',
   'FT.AGGREGATE i * LOAD 1 __key LIMIT 5 3',
+  'FT.AGGREGATE i * LOAD 1 __key LIMIT 250 3',
+  'FT.AGGREGATE i * WITHCOUNT LOAD 2 __key n FILTER @n>10 LIMIT 130 40',
+  'FT.AGGREGATE i * LOAD 1 __key LIMIT 398 5',
+  'FT.AGGREGATE i * LOAD 1 __key LIMIT 900 5',
   'FT.AGGREGATE i * LOAD 1 n FILTER @n>90 LIMIT 1 2 SORTBY 2 @n DESC',
   'FT.AGGREGATE i @c:{c0} APPLY 1/(@n-@n) AS odd SORTBY 2 @n DESC LIMIT 2 3',
   'FT.AGGREGATE i @n:[7,7] LOAD 1 c GROUPBY 1 @c LIMIT 0 9',
@@ -100,6 +110,7 @@ describe('shards answer as three nodes do', () => {
     expect(errors).toEqual([expect.stringMatching(/^Unknown field/), 'Not a tag field']);
     lower(CHOICE, choice);
     lower(SHARE, { pieceBytes: 3000 });
+    lower(PAGING, { keyBytes: 2 ** 20 });
     const scene = filled(new Shards(1, 4));
     const { world } = scene;
     expect(answers(scene)).toEqual(right);
@@ -145,6 +156,128 @@ it('a page moves bytes in proportion to the page, however deep it is', () => {
   hits = 0;
   ask(scene, 'FT.SEARCH i * SORTBY n LIMIT 200 3');
   expect(hits).toBeLessThanOrEqual(3 + 2 * PAGING.margin + 1);
+});
+
+describe('a deep page of an aggregation without SORTBY', () => {
+  const PAGE = 'FT.AGGREGATE i * LOAD 1 __key LIMIT 300 3';
+
+  it('keeps only the keys of earlier rows, and few of those at once', () => {
+    const scene = filled(new Shards(1, 4));
+    const right = ask(scene, PAGE);
+    const most = { rows: 0, keys: 0 };
+    lower(PAGING, {
+      keyBytes: commandBytes(scene.first.instance!.server!.frontend.server.settings.values) / 50,
+    });
+    onTestFinished(
+      around(Sort.prototype, 'push', (page: KeyPage, push, row: Row) => {
+        const kind = row.size === 1 ? 'keys' : 'rows';
+        most[kind] = Math.max(most[kind], page.size);
+        return push(row);
+      }),
+    );
+    expect(ask(scene, PAGE)).toBe(right);
+    expect(most).toEqual({ rows: 3 + 2 * PAGING.margin, keys: 50 });
+  });
+
+  it.each(['DEL d:1%', 'HSET d:0% n 1'])('is right after `%s` has moved it between two rounds', (write) => {
+    const scene = filled(new Shards(1, 4));
+    let goOn: (() => void) | undefined;
+    let rounds = 0;
+    onTestFinished(
+      around(Queries.prototype, 'gatherShares', (_, gather, ...args) => {
+        if (++rounds === 2) goOn = () => gather(...args);
+        else gather(...args);
+      }),
+    );
+    const moved = scene.send(scene.first, PAGE);
+    expect(scene.world.runUntil(() => goOn !== undefined)).toBe(true);
+    scene.ask(
+      scene.second,
+      'SELECT 0',
+      ...Array.from({ length: 50 }, (_, i) => write.replace('%', `${i + 10}`)),
+    );
+    goOn!();
+    const reply = moved();
+    expect(rounds).toBe(4);
+    expect(reply).toBe(ask(scene, PAGE));
+  });
+});
+
+it('a large group travels in short parts', () => {
+  const scene = new Shards(1, 4);
+  const lines = Array.from({ length: 600 }, (_, i) => `HSET {d}${i} t ${String(i).padEnd(2000, 'x')}`);
+  scene.ask(scene.first, 'SELECT 0', 'FT.CREATE i SCHEMA n NUMERIC', ...lines);
+  let longest = 0;
+  onTestFinished(
+    around(ShareOutput.prototype, 'add', (_, add, key: string, text: string) => {
+      longest = Math.max(longest, text.length);
+      return add(key, text);
+    }),
+  );
+  const reducers = 'REDUCE COUNT 0 AS all REDUCE COUNT_DISTINCT 1 @t AS distinct';
+  expect(ask(scene, `FT.AGGREGATE i * LOAD 1 t GROUPBY 0 ${reducers}`)).toBe('[1 [all 600 distinct 600]]');
+  expect(longest).toBeLessThan(256 * 1024);
+});
+
+it('a leader measures only the vectors of its own slots', () => {
+  const scene = filled(new Shards(1, 4));
+  const query = `FT.SEARCH i *=>[KNN 3 @v $v] NOCONTENT ${KNN}`;
+  ask(scene, query);
+  let measured = 0;
+  onTestFinished(
+    around(Block.prototype, 'scan', (_, scan, ...args) => {
+      const count = scan(...args) as number;
+      measured += count;
+      return count;
+    }),
+  );
+  ask(scene, query);
+  expect(measured).toBe(DOCUMENTS);
+  scene.ask(scene.first, 'SELECT 0', 'DEL d:1 d:2 d:3', 'HSET d:a v AA', 'HSET d:b v AA', 'HSET d:c v AA');
+  expect(ask(scene, query.replace('mm', 'AA'))).toBe('[3 d:a d:b d:c]');
+});
+
+describe('FT.INFO', () => {
+  const counts = (scene: ThreeNodes): number[] =>
+    /num_docs (\d+) .* hash_indexing_failures (\d+) /.exec(ask(scene, 'FT.INFO i'))!.slice(1).map(Number);
+
+  it('reads the names of the documents once, and then follows the writes', () => {
+    const scene = filled(new Shards(1, 4));
+    expect(counts(scene)).toEqual([DOCUMENTS, 1]);
+    const rows = vi.spyOn(Reading.prototype, 'rows');
+    onTestFinished(() => rows.mockRestore());
+    scene.ask(scene.first, 'SELECT 0', 'DEL d:1 d:2', 'HSET d:3 n none', 'HSET d:new n 1', 'HSET d:4 n 7');
+    expect(counts(scene)).toEqual([DOCUMENTS - 2, 2]);
+    expect(rows).not.toHaveBeenCalled();
+  });
+
+  it('counts each write once that comes while it reads the names', () => {
+    lower(READING, { rows: 2 });
+    const scene = filled(new Shards(1, 4));
+    const first = scene.send(scene.first, 'FT.INFO i');
+    for (let i = 0; i < 100; i += 2) {
+      const writes = [
+        `DEL d:${4 * i}`,
+        `HSET d:${4 * i + 1} n none`,
+        `HSET d:${i}x n 1`,
+        `HSET d:${i}x n 22`,
+      ];
+      for (const write of writes) scene.send(scene.second, 'SELECT 0', write);
+      scene.world.runFor(1);
+    }
+    first();
+    scene.world.runFor(ROUNDS_MS);
+    expect(counts(scene)).toEqual([DOCUMENTS - 50, 51]);
+  });
+
+  it('counts the cursors of a node that leads nothing', () => {
+    const scene = filled(new ThreeNodes(1));
+    const { world, first } = scene;
+    first.instance!.assembly.control.cutIntoShards(2, () => {});
+    world.runUntil(() => world.settled && topologyOf(first).shards === 2);
+    for (const node of world.nodes) ask(scene, 'FT.AGGREGATE i * WITHCURSOR COUNT 1', node);
+    for (const node of world.nodes) expect(ask(scene, 'FT.INFO i', node)).toContain('index_total 3');
+  });
 });
 
 it('a cursor goes on through every node', () => {

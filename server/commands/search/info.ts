@@ -1,10 +1,13 @@
+import { type Task, wait } from '../../../cluster/long-work.js';
+import { all as forAll } from '../../../cluster/transactions/index.js';
+import { packStrings } from '../../../storage/values/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import { CURSORS_PER_INDEX, type CursorFigures } from '../../services/search/aggregate/index.js';
 import type { IndexStatistics } from '../../services/search/indexes/index.js';
 import type { Field, IndexDefinition } from '../../services/search/query/index.js';
 import { itemsIn, partsOfItems } from '../../services/search/shares/index.js';
 import { indexRead } from './index-read.js';
-import type { ReadingSpec } from './reading.js';
+import { CURSORS_REQUEST, type IndexJoin, type ReadingSpec } from './reading.js';
 import { UNKNOWN_INDEX } from './search-row.js';
 
 /** A part of the reply. A `bigint` is sent as an integer, and a `number` as a double. */
@@ -48,17 +51,37 @@ export const infoCommand: ReadingSpec = indexRead({
     *join(join) {
       const all: ShareFigures[] = [];
       yield* itemsIn<ShareFigures>(join, yield* join.gather(), (item) => all.push(item));
-      write(join.reply, infoOf(join.index.definition, ...sumOf(all), join.reply.resp));
+      const cursors = yield* cursorsOfAll(join, new Map(all.map(([, node, figures]) => [node, figures])));
+      const figures = sumOf(all.map(([share]) => share));
+      write(join.reply, infoOf(join.index.definition, figures, cursors, join.reply.resp));
     },
   },
 });
 
-function sumOf(all: readonly ShareFigures[]): [IndexStatistics, CursorFigures] {
-  const shares = all.map(([figures]) => figures);
-  const nodes = [...new Map(all.map(([, node, cursors]) => [node, cursors])).values()];
-  const sum = <Name extends string>(items: readonly Record<Name, number>[], name: Name): number =>
-    items.reduce((sofar, item) => sofar + item[name], 0);
-  const figures = {
+/** A node that leads nothing sends no share, but keeps the cursors of its clients. */
+function* cursorsOfAll(
+  { server, index }: IndexJoin,
+  ofLeaders: ReadonlyMap<string, CursorFigures>,
+): Task<CursorFigures> {
+  const { self, peers, members } = server.topology()!;
+  const request = packStrings([CURSORS_REQUEST, server.search.localId(index)])!;
+  const others = yield* wait<readonly (string | undefined)[]>((resume) =>
+    forAll<number, string | undefined>(
+      [self, ...peers].filter((member) => !ofLeaders.has(members[member].name)),
+      (member, _, done) => server.search.leader.askMember(member, request, done),
+      resume,
+    ),
+  );
+  const nodes = [...ofLeaders.values(), ...others.flatMap((text) => (text ? [JSON.parse(text)] : []))];
+  return { all: sum(nodes, 'all'), ofIndex: sum(nodes, 'ofIndex') };
+}
+
+function sum<Name extends string>(items: readonly Record<Name, number>[], name: Name): number {
+  return items.reduce((sofar, item) => sofar + item[name], 0);
+}
+
+function sumOf(shares: readonly IndexStatistics[]): IndexStatistics {
+  return {
     documents: sum(shares, 'documents'),
     failures: sum(shares, 'failures'),
     rows: sum(shares, 'rows'),
@@ -66,7 +89,6 @@ function sumOf(all: readonly ShareFigures[]): [IndexStatistics, CursorFigures] {
     isFilling: shares.some(({ isFilling }) => isFilling),
     filledShare: Math.min(...shares.map(({ filledShare }) => filledShare)),
   };
-  return [figures, { all: sum(nodes, 'all'), ofIndex: sum(nodes, 'ofIndex') }];
 }
 
 /** node-redis 4 reads the fields by their positions, up to `stopwords_list`. */

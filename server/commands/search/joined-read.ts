@@ -1,13 +1,18 @@
 // The client's side of a command that reads an index with shards. It joins the shares of all leaders.
 
+import type { Witness } from '../../../cluster/facts/index.js';
+import { type Task, wait } from '../../../cluster/long-work.js';
+import { ALL, DEFAULT, SERIAL } from '../../../cluster/ring/index.js';
 import { packStrings } from '../../../storage/values/index.js';
-import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import { CommandError, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerContext } from '../../services/call/index.js';
+import type { Part } from '../../services/queries/index.js';
 import { type ListedIndex, versionOf } from '../../services/search/catalog/index.js';
 import { type Join, Joining } from '../../services/search/shares/index.js';
-import { bytesOfSize, type Size, type Told } from './read-sizes.js';
+import { bytesOfSize, OUTGROWN, type Size, type Told } from './read-sizes.js';
 import {
   DROPPED,
+  INDEX_CHANGED,
   type IndexJoin,
   READING_REQUEST,
   type ReadingSpec,
@@ -17,6 +22,7 @@ import {
   takeReply,
   timeoutIn,
   unknownIndex,
+  WITNESS,
 } from './reading.js';
 import { checkRights, statusReply } from './search-row.js';
 
@@ -32,14 +38,21 @@ export interface AskedRead {
 export function joinShares(call: ServerCall, asked: AskedRead, told: Told): void {
   const { server } = call;
   const spec = call.row.spec as ReadingSpec;
+  const known = call.row.isWrite ? undefined : server.search.catalog.find(asked.argv[1]);
+  if (known !== undefined) return new JoinedRead(call, asked, known, false, told).start();
   server.search.refresh((failure) => {
     const index = server.search.catalog.find(asked.argv[1]);
     if (failure !== null || index === undefined) told(statusReply(failure ?? unknownIndex(spec, asked.argv)));
-    else new JoinedRead(call, asked, index, told).start();
+    else new JoinedRead(call, asked, index, true, told).start();
   });
 }
 
+/**
+ * A read begins with the definition that this node has. Each leader reads only if it has the same, so the
+ * leaders of a majority of the members confirm it without a further message.
+ */
 class JoinedRead {
+  private readonly witness: Witness | null;
   private isOver = false;
   private cancelTimer: (() => void) | undefined;
 
@@ -47,8 +60,12 @@ class JoinedRead {
     private readonly call: ServerCall,
     private readonly asked: AskedRead,
     private readonly index: ListedIndex,
+    /** Whether the index is known to have every change that was confirmed before the command. */
+    private isFresh: boolean,
     private readonly told: Told,
-  ) {}
+  ) {
+    this.witness = call.server.search.fact.witness;
+  }
 
   start(): void {
     const { call, asked, index } = this;
@@ -81,7 +98,7 @@ class JoinedRead {
 
   private run(leave: () => void): void {
     const { call, asked, index, isWanted } = this;
-    const join = joinOf(call, { ...asked, isWanted }, index);
+    const join = joinOf(call, { ...asked, isWanted }, index, (parts) => this.confirm(parts));
     let reply: ReplyBytes;
     function* answer(): Join {
       yield* (call.row.spec as ReadingSpec).shared!.join(join);
@@ -94,8 +111,30 @@ class JoinedRead {
     });
   }
 
+  private *confirm(parts: readonly Part[]): Task<void> {
+    const witnesses = parts
+      .filter(({ key }) => key === WITNESS)
+      .map(({ text }): Witness | null => JSON.parse(text.slice(0, text.length)));
+    this.isFresh ||= this.call.server.search.fact.isQuorum([this.witness, ...witnesses]);
+    const failure = this.isFresh ? null : yield* wait<string | null>((resume) => this.refresh(resume));
+    if (failure !== null) throw new CommandError(failure);
+  }
+
+  /** Asks a majority, and gives an error line unless the command's name still stands for this index. */
+  private refresh(done: (failure: string | null) => void): void {
+    const { search } = this.call.server;
+    search.refresh((failure) => {
+      const newest = search.catalog.find(this.asked.argv[1]);
+      this.isFresh = true;
+      done(failure ?? (newest && versionOf(newest) === versionOf(this.index) ? null : INDEX_CHANGED));
+    });
+  }
+
+  /** An old definition may be the cause of any error but a missing majority. */
   private fail(error: Error): void {
-    this.end(replyToError(this.call.server, this.asked.argv, this.asked.size, error));
+    const reply = replyToError(this.call.server, this.asked.argv, this.asked.size, error);
+    if (this.isFresh || this.isOver || reply === OUTGROWN || reply.startsWith('-NOQUORUM')) this.end(reply);
+    else this.refresh((failure) => this.end(failure === null ? reply : statusReply(failure)));
   }
 
   private end(reply: ReplyBytes): void {
@@ -106,13 +145,25 @@ class JoinedRead {
   }
 }
 
-function joinOf({ server, row, reply }: ServerCall, asked: AskedRead, index: ListedIndex): IndexJoin {
+/** Neither a write nor a read at SERIAL may rest on a clock. */
+function mayUseLease({ row, whole, server }: ServerCall): boolean {
+  const level = whole.readLevel === DEFAULT ? server.settings.values.readQuorum : whole.readLevel;
+  return !row.isWrite && level !== SERIAL && level !== ALL;
+}
+
+function joinOf(
+  call: ServerCall,
+  asked: AskedRead,
+  index: ListedIndex,
+  confirm: (parts: readonly Part[]) => Task<void>,
+): IndexJoin {
+  const { server, row, reply } = call;
   const { argv, size, words, isWanted } = asked;
   const requestOf = (wish: string): string => SHARE_REQUEST + packStrings([versionOf(index), wish, ...words]);
   const subject = (row.spec as ReadingSpec).isLight ? undefined : server.search.subjectOf(index);
   const joining = new Joining(
     server.queries,
-    { requestOf, subject, isWanted },
+    { requestOf, subject, mayUseLease: mayUseLease(call), confirm, isWanted },
     bytesOfSize(size, server.settings.values),
   );
   return Object.assign(joining, {

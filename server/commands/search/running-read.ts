@@ -12,7 +12,9 @@ import { type SentPart, sendShare } from '../../services/search/shares/index.js'
 import type { CommandRow } from '../../services/table/index.js';
 import { bytesOfSize, OUTGROWN, type Size } from './read-sizes.js';
 import {
+  CURSORS_REQUEST,
   DROPPED,
+  INDEX_CHANGED,
   type IndexRead,
   READING_REQUEST,
   type Reading,
@@ -23,10 +25,9 @@ import {
   takeReply,
   timeoutIn,
   unknownIndex,
+  WITNESS,
 } from './reading.js';
 import { checkRights, statusReply } from './search-row.js';
-
-const INDEX_CHANGED = 'TRYAGAIN the index was changed or dropped during the search';
 
 /** What the request for a share has ahead of the command. */
 interface Pinned {
@@ -46,6 +47,7 @@ export function runIndexRead(server: ServerContext, job: ReadJob): void {
   const [version, wish] = job.slots ? words.splice(0, 2) : [];
   const [name = '', resp, size, rights, ...argv] = words;
   if (name === READING_REQUEST) return tellReading(server, job, Number(wish));
+  if (name === CURSORS_REQUEST) return job.done(JSON.stringify(server.aggregator.cursors.figures(words[1])));
   const row = server.table.named(name);
   if (row === undefined || !('answer' in row.spec))
     return job.done(inResult(job, statusReply(`ERR the leader runs a version of RingKV without ${name}`)));
@@ -80,6 +82,8 @@ class RunningRead implements IndexRead {
   index!: SearchIndex;
   private hasEnded = false;
   private hasRefreshed = false;
+  /** For a share: this node's `Witness` from when it found the index, as JSON. */
+  private witness = '';
   private turn: ReadTurn | undefined;
   private timeoutMs: number | undefined;
   private cancelTimer: (() => void) | undefined;
@@ -124,7 +128,7 @@ class RunningRead implements IndexRead {
 
   /** It gives way to no other read from here on, because it cannot take back its pieces. */
   readonly send = (parts: Iterable<SentPart>): void =>
-    sendShare(this.job, parts, this.server.queries.world.work, (error, result) =>
+    sendShare(this.job, [WITNESS, this.witness], parts, this.server.queries.world.work, (error, result) =>
       error === null ? this.finish(result!) : this.fail(error),
     );
 
@@ -150,6 +154,7 @@ class RunningRead implements IndexRead {
     if (listed === undefined) return;
     checkRights({ rights: rightsFrom(this.rights), row: this.row }, listed);
     const { slots, now, opened } = this.job;
+    if (slots) this.witness = JSON.stringify(search.fact.witness);
     this.index = search.open(
       listed,
       this.isAbandoned,

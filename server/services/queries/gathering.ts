@@ -16,6 +16,8 @@ export interface Gathered {
   readonly request: string;
   /** The keys of the parts may take this much memory. */
   readonly mostBytes: number;
+  /** See `LeaderRead`. */
+  readonly mayUseLease?: boolean;
   /** Returns the error line if the user may not read the key, and otherwise undefined. */
   denialOf?(key: string): string | undefined;
   /** Returns false once the client has left. */
@@ -94,6 +96,7 @@ export class Gathering {
       request: this.query.request,
       isRepeatable: true,
       isEnclosed: false,
+      mayUseLease: this.query.mayUseLease,
       isWanted: () => !this.isOver && this.query.isWanted(),
       share: {
         slots,

@@ -28,7 +28,7 @@ type CatalogEdit = (catalog: Catalog) => Catalog;
 interface SearchWorld {
   readonly fact: VotedFact;
   readonly indexes: SearchIndexes;
-  readonly leader: Pick<LeaderReads, 'start'>;
+  readonly leader: Pick<LeaderReads, 'start' | 'askMember'>;
   readonly ledger: Pick<MemoryLedger, 'reserveAll'>;
   readonly clock: Clock;
   readonly hlc: Pick<HybridClock, 'next' | 'observe' | 'noteStored'>;
@@ -45,10 +45,12 @@ export class ClusterSearch {
   readonly places = new ReadPlaces();
   /** Keeps each client's search commands in order. A transaction starts all of them at once. */
   readonly order = new Lines<ClientState>(1);
+  readonly fact: Pick<VotedFact, 'witness' | 'isQuorum'>;
   readonly leader: SearchWorld['leader'];
   readonly ledger: SearchWorld['ledger'];
 
   constructor(private readonly world: SearchWorld) {
+    this.fact = world.fact;
     this.leader = world.leader;
     this.ledger = world.ledger;
     world.fact.listen({ changed: () => this.define() });

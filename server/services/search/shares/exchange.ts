@@ -18,12 +18,14 @@ export type Join = Task<void>;
 /** Sends all but the last piece. `done` gets the job's result. */
 export function sendShare(
   job: ReadJob,
+  first: NonNullable<SentPart>,
   parts: Iterable<SentPart>,
   work: LongWork,
   done: (error: Error | null, result?: string) => void,
 ): void {
   function* send(): Task<string> {
     const output = new ShareOutput(job);
+    output.add(...first);
     let count = 0;
     for (const part of parts) {
       if (part !== undefined) output.add(...part);
@@ -42,6 +44,9 @@ interface AskedShares {
   requestOf(wish: string): string;
   /** Set if the shares must show each transaction whole. */
   readonly subject: Subject | undefined;
+  readonly mayUseLease: boolean;
+  /** Throws unless the shares were read with the newest definition of the index. */
+  confirm(parts: readonly Part[]): Task<void>;
   isWanted(): boolean;
 }
 
@@ -67,15 +72,17 @@ export class Joining {
   /** Has each leader answer anew. `wish` goes to them all. The parts of the last call are then gone. */
   *gather(wish = ''): Task<readonly Part[]> {
     const { queries, mostBytes } = this;
-    const { requestOf, subject, isWanted } = this.asked;
+    const { requestOf, subject, mayUseLease, confirm, isWanted } = this.asked;
     this.close();
     const result = yield* wait<Gathering | string>((resume) =>
-      queries.gatherShares({ request: requestOf(wish), mostBytes, isWanted }, subject, resume),
+      queries.gatherShares({ request: requestOf(wish), mostBytes, mayUseLease, isWanted }, subject, resume),
     );
     if (result === TOO_MANY_KEYS) throw new Refusal(result);
     if (typeof result === 'string') throw new CommandError(result);
     this.gathering = result;
-    return result.parts;
+    const { parts } = result;
+    yield* confirm(parts);
+    return parts;
   }
 
   /** Lets other work run, and throws if the client has left. */
