@@ -73,6 +73,7 @@ export class Rehash {
     this.moved = 0;
     this.use([...new Set([prefixes, ...this.placedBy])]);
     this.save();
+    this.world.store.derived.rehashed();
   }
 
   save(): void {

@@ -1,6 +1,7 @@
 // Search with shards. Three unsharded nodes judge the answers.
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MomentTry } from '../../../cluster/keyspace/moments/moment-try.js';
+import { setSlotPrefixes } from '../../../cluster/ring/slot.js';
 import { TransactionSender } from '../../../cluster/transactions/sender.js';
 import { Block } from '../../../server/services/nearest/block.js';
 import { Queries } from '../../../server/services/queries/queries.js';
@@ -138,6 +139,33 @@ describe('shards answer as three nodes do', () => {
       change();
       while (scene.first.instance!.node.topology.shards === shards || !scene.world.settled)
         for (const node of scene.world.nodes) expect(ask(scene, query, node)).toBe(right);
+    }
+  });
+
+  it('after new slot prefixes, whatever their caches have from earlier ones', () => {
+    lower(CHOICE, { narrowCost: 0, broadCost: 0, loadCost: 0 });
+    onTestFinished(() => setSlotPrefixes(''));
+    const scene = filled(new ThreeNodes(1));
+    const { world, first } = scene;
+    const { control } = first.instance!.assembly;
+    const all = () => [...answers(scene), /num_docs \d+/.exec(ask(scene, 'FT.INFO i'))![0]];
+    const reach = (shards: number): void =>
+      expect(world.runUntil(() => world.settled && topologyOf(first).shards === shards, 60_000)).toBe(true);
+    all();
+    for (const [round, prefixes] of ['d:1 d:2', 'd:*1 d:*2 d:3'].entries()) {
+      expect(scene.sendCommands(first, [['KV.PREFIXES', 'SET', prefixes]])()).toBe('OK');
+      scene.ask(first, 'SELECT 0', ...Array.from({ length: 40 }, (_, i) => `DEL d:${10 * i + round + 1}`));
+      const right = all();
+      // Outdated counts still add up while every leader has them.
+      scene.second.crash();
+      scene.second.start();
+      world.runFor(NOTICED_MS);
+      expect(world.runUntil(() => !control.rehashing.isPending)).toBe(true);
+      control.cutIntoShards(4, () => {});
+      reach(4);
+      expect(all()).toEqual(right);
+      control.changeMode(true, () => {});
+      reach(1);
     }
   });
 });

@@ -20,7 +20,7 @@ export interface Collector {
   offer(label: string, bound: number): void;
 }
 
-/** Some of a table's labels. Subsets of the same `name` have the same labels. */
+/** Some of a table's labels. Subsets of the same `name` have the same labels, until `forgetSubset`. */
 export interface Subset {
   readonly name: string;
   has(label: string): boolean;
@@ -152,6 +152,10 @@ export class Block {
     }
     known.slots = slots.subarray(0, count);
     return asked;
+  }
+
+  forgetSubset(): void {
+    this.known = undefined;
   }
 
   /**

@@ -184,6 +184,11 @@ export class DerivedRows {
     for (const set of this.byPrefix) if (set.covers(entry.db, entry.key)) this.replace(set, entry, record);
   }
 
+  /** Tells the watchers that new slot prefixes are in force. */
+  rehashed(): void {
+    for (const set of this.sets.values()) for (const watcher of set.watchers) watcher.rehashed?.();
+  }
+
   /** A row that moves to another slot may get behind the walk that fills a set. */
   moved(entry: RecordEntry): void {
     for (const set of this.sets.values())

@@ -49,6 +49,8 @@ export interface RowWatcher {
   changed(name: string, key: string, value: string | undefined): void;
   /** Called when a key's new manifest, or its deletion, is added to a batch. */
   recounted?(key: string, old: readonly number[], next: readonly number[]): void;
+  /** Called when new slot prefixes have given keys other slots. */
+  rehashed?(): void;
   /** Called when reported changes were not written, or the set is dropped. */
   broke(): void;
 }

@@ -28,6 +28,10 @@ class CommonTerms implements RowWatcher {
     if (count !== undefined && ++count.changes > count.documents * DRIFT) this.counts.delete(name);
   }
 
+  rehashed(): void {
+    for (const [name, { slots }] of this.counts) if (slots !== undefined) this.counts.delete(name);
+  }
+
   broke(): void {}
 }
 

@@ -40,6 +40,10 @@ class ShareCounts implements RowWatcher {
 
   changed(): void {}
 
+  rehashed(): void {
+    this.broke();
+  }
+
   /** Only a count that is under way still gives its result. */
   broke(): void {
     this.set.watchers.delete(this);

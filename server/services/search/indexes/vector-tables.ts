@@ -66,6 +66,10 @@ export class VectorTable implements RowWatcher {
     codes.extraBytes += key.length + KEY_OVERHEAD;
   }
 
+  rehashed(): void {
+    for (const block of this.codes.blocks.values()) block.forgetSubset();
+  }
+
   broke(): void {
     this.codes.drop();
   }

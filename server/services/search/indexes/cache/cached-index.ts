@@ -41,6 +41,8 @@ export class CachedIndex implements RowWatcher {
   table = new DocumentTable();
   /** True once the table has every key of the slots that searches have asked for. */
   isListed = false;
+  /** True once the slots that the table has noted for its keys are outdated. It then serves no share. */
+  hasOldSlots = false;
   private readonly slots = new Uint8Array(SLOTS);
   /** The last slots that were found to be wanted. */
   private covered = '';
@@ -103,6 +105,12 @@ export class CachedIndex implements RowWatcher {
   }
 
   changed(): void {}
+
+  /** A table of all slots still has every key. One of some slots may now lack keys. */
+  rehashed(): void {
+    if (this.isListed && this.covers()) this.hasOldSlots = true;
+    else this.owner.drop(this);
+  }
 
   broke(): void {
     this.owner.drop(this);

@@ -44,13 +44,14 @@ export class IndexCache {
   }
 
   /** Returns the cached index, if it is still of use. */
-  find({ set, definition }: Reading): CachedIndex | undefined {
+  find({ set, definition, slots }: Reading): CachedIndex | undefined {
     const index = this.indexes.get(set);
     if (index === undefined) return undefined;
     const keys = set.sum(COUNTS.documents) + set.sum(COUNTS.failures);
     const isAltered = index.definition.fields.length < definition.fields.length;
+    const isOutdated = isAltered || (index.hasOldSlots && slots !== undefined);
     // Listing the keys anew is cheaper than loading very many that were deleted.
-    if (!isAltered && index.table.staleCount <= 2 * keys + 8 * READING.rows) return index;
+    if (!isOutdated && index.table.staleCount <= 2 * keys + 8 * READING.rows) return index;
     this.drop(index);
     return undefined;
   }
