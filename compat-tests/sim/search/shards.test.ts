@@ -174,7 +174,7 @@ it('a page moves bytes in proportion to the page, however deep it is', () => {
   const scene = filled(new Shards(1, 4));
   let hits = 0;
   onTestFinished(
-    around(ShareOutput.prototype, 'add', (_, add, key: string, text) => {
+    around<ShareOutput, [string, string]>(ShareOutput.prototype, 'add', (_, add, key, text) => {
       hits += Number(key.startsWith('h'));
       return add(key, text);
     }),
@@ -197,7 +197,7 @@ describe('a deep page of an aggregation without SORTBY', () => {
       keyBytes: commandBytes(scene.first.instance!.server!.frontend.server.settings.values) / 50,
     });
     onTestFinished(
-      around(Sort.prototype, 'push', (page: KeyPage, push, row: Row) => {
+      around<KeyPage, [Row]>(Sort.prototype, 'push', (page, push, row) => {
         const kind = row.size === 1 ? 'keys' : 'rows';
         most[kind] = Math.max(most[kind], page.size);
         return push(row);
@@ -237,7 +237,7 @@ it('a large group travels in short parts', () => {
   scene.ask(scene.first, 'SELECT 0', 'FT.CREATE i SCHEMA n NUMERIC', ...lines);
   let longest = 0;
   onTestFinished(
-    around(ShareOutput.prototype, 'add', (_, add, key: string, text: string) => {
+    around<ShareOutput, [string, string]>(ShareOutput.prototype, 'add', (_, add, key, text) => {
       longest = Math.max(longest, text.length);
       return add(key, text);
     }),

@@ -1,11 +1,9 @@
-import { type Task, wait } from '../../../cluster/long-work.js';
-import { all as forAll } from '../../../cluster/transactions/index.js';
 import { packStrings } from '../../../storage/values/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import { CURSORS_PER_INDEX, type CursorFigures } from '../../services/search/aggregate/index.js';
 import type { IndexStatistics } from '../../services/search/indexes/index.js';
 import type { Field, IndexDefinition } from '../../services/search/query/index.js';
-import { itemsIn, partsOfItems } from '../../services/search/shares/index.js';
+import { itemsIn, type Join, partsOfItems } from '../../services/search/shares/index.js';
 import { indexRead } from './index-read.js';
 import { CURSORS_REQUEST, type IndexJoin, type ReadingSpec } from './reading.js';
 import { UNKNOWN_INDEX } from './search-row.js';
@@ -51,7 +49,10 @@ export const infoCommand: ReadingSpec = indexRead({
     *join(join) {
       const all: ShareFigures[] = [];
       yield* itemsIn<ShareFigures>(join, yield* join.gather(), (item) => all.push(item));
-      const cursors = yield* cursorsOfAll(join, new Map(all.map(([, node, figures]) => [node, figures])));
+      const ofLeaders = new Map(all.map(([, node, figures]) => [node, figures]));
+      const ofOthers = (yield* askOthers(join, ofLeaders)).map((text): CursorFigures => JSON.parse(text));
+      const nodes = [...ofLeaders.values(), ...ofOthers];
+      const cursors = { all: sum(nodes, 'all'), ofIndex: sum(nodes, 'ofIndex') };
       const figures = sumOf(all.map(([share]) => share));
       write(join.reply, infoOf(join.index.definition, figures, cursors, join.reply.resp));
     },
@@ -59,21 +60,10 @@ export const infoCommand: ReadingSpec = indexRead({
 });
 
 /** A node that leads nothing sends no share, but keeps the cursors of its clients. */
-function* cursorsOfAll(
-  { server, index }: IndexJoin,
-  ofLeaders: ReadonlyMap<string, CursorFigures>,
-): Task<CursorFigures> {
+function askOthers({ server, index }: IndexJoin, leaders: ReadonlyMap<string, unknown>): Join<string[]> {
   const { self, peers, members } = server.topology()!;
-  const request = packStrings([CURSORS_REQUEST, server.search.localId(index)])!;
-  const others = yield* wait<readonly (string | undefined)[]>((resume) =>
-    forAll<number, string | undefined>(
-      [self, ...peers].filter((member) => !ofLeaders.has(members[member].name)),
-      (member, _, done) => server.search.leader.askMember(member, request, done),
-      resume,
-    ),
-  );
-  const nodes = [...ofLeaders.values(), ...others.flatMap((text) => (text ? [JSON.parse(text)] : []))];
-  return { all: sum(nodes, 'all'), ofIndex: sum(nodes, 'ofIndex') };
+  const others = [self, ...peers].filter((member) => !leaders.has(members[member].name));
+  return server.search.askMembers(others, packStrings([CURSORS_REQUEST, server.search.localId(index)])!);
 }
 
 function sum<Name extends string>(items: readonly Record<Name, number>[], name: Name): number {

@@ -1,14 +1,11 @@
 // The client's side of a command that reads an index with shards. It joins the shares of all leaders.
 
-import type { Witness } from '../../../cluster/facts/index.js';
-import { type Task, wait } from '../../../cluster/long-work.js';
 import { ALL, DEFAULT, SERIAL } from '../../../cluster/ring/index.js';
 import { packStrings } from '../../../storage/values/index.js';
-import { CommandError, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerContext } from '../../services/call/index.js';
-import type { Part } from '../../services/queries/index.js';
 import { type ListedIndex, versionOf } from '../../services/search/catalog/index.js';
-import { type Join, Joining } from '../../services/search/shares/index.js';
+import { type Confirm, type Join, Joining } from '../../services/search/shares/index.js';
 import { bytesOfSize, OUTGROWN, type Size, type Told } from './read-sizes.js';
 import {
   DROPPED,
@@ -22,7 +19,6 @@ import {
   takeReply,
   timeoutIn,
   unknownIndex,
-  WITNESS,
 } from './reading.js';
 import { checkRights, statusReply } from './search-row.js';
 
@@ -52,7 +48,7 @@ export function joinShares(call: ServerCall, asked: AskedRead, told: Told): void
  * leaders of a majority of the members confirm it without a further message.
  */
 class JoinedRead {
-  private readonly witness: Witness | null;
+  private readonly witness: string;
   private isOver = false;
   private cancelTimer: (() => void) | undefined;
 
@@ -64,7 +60,7 @@ class JoinedRead {
     private isFresh: boolean,
     private readonly told: Told,
   ) {
-    this.witness = call.server.search.fact.witness;
+    this.witness = call.server.search.witness;
   }
 
   start(): void {
@@ -98,7 +94,7 @@ class JoinedRead {
 
   private run(leave: () => void): void {
     const { call, asked, index, isWanted } = this;
-    const join = joinOf(call, { ...asked, isWanted }, index, (parts) => this.confirm(parts));
+    const join = joinOf(call, { ...asked, isWanted }, index, this.confirm);
     let reply: ReplyBytes;
     function* answer(): Join {
       yield* (call.row.spec as ReadingSpec).shared!.join(join);
@@ -111,14 +107,11 @@ class JoinedRead {
     });
   }
 
-  private *confirm(parts: readonly Part[]): Task<void> {
-    const witnesses = parts
-      .filter(({ key }) => key === WITNESS)
-      .map(({ text }): Witness | null => JSON.parse(text.slice(0, text.length)));
-    this.isFresh ||= this.call.server.search.fact.isQuorum([this.witness, ...witnesses]);
-    const failure = this.isFresh ? null : yield* wait<string | null>((resume) => this.refresh(resume));
-    if (failure !== null) throw new CommandError(failure);
-  }
+  private readonly confirm: Confirm = (witnesses, done) => {
+    this.isFresh ||= this.call.server.search.isVouchedFor([this.witness, ...witnesses]);
+    if (this.isFresh) done(null);
+    else this.refresh(done);
+  };
 
   /** Asks a majority, and gives an error line unless the command's name still stands for this index. */
   private refresh(done: (failure: string | null) => void): void {
@@ -151,12 +144,7 @@ function mayUseLease({ row, whole, server }: ServerCall): boolean {
   return !row.isWrite && level !== SERIAL && level !== ALL;
 }
 
-function joinOf(
-  call: ServerCall,
-  asked: AskedRead,
-  index: ListedIndex,
-  confirm: (parts: readonly Part[]) => Task<void>,
-): IndexJoin {
+function joinOf(call: ServerCall, asked: AskedRead, index: ListedIndex, confirm: Confirm): IndexJoin {
   const { server, row, reply } = call;
   const { argv, size, words, isWanted } = asked;
   const requestOf = (wish: string): string => SHARE_REQUEST + packStrings([versionOf(index), wish, ...words]);

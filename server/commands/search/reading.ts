@@ -24,8 +24,6 @@ export const SHARE_REQUEST = 'search ';
 export const READING_REQUEST = 'clock mark';
 /** The request for the numbers of a node's cursors. No command has this name. */
 export const CURSORS_REQUEST = 'cursor figures';
-/** The key of the part by which a leader vouches for the definition that it has used. */
-export const WITNESS = 'witness';
 export const INDEX_CHANGED = 'TRYAGAIN the index was changed or dropped during the search';
 
 /** One run of a command on the leader. It ends with one call of `done`, `send` or `fail`. */

@@ -25,7 +25,6 @@ import {
   takeReply,
   timeoutIn,
   unknownIndex,
-  WITNESS,
 } from './reading.js';
 import { checkRights, statusReply } from './search-row.js';
 
@@ -82,7 +81,7 @@ class RunningRead implements IndexRead {
   index!: SearchIndex;
   private hasEnded = false;
   private hasRefreshed = false;
-  /** For a share: this node's `Witness` from when it found the index, as JSON. */
+  /** For a share: this node's `witness` from when it found the index. */
   private witness = '';
   private turn: ReadTurn | undefined;
   private timeoutMs: number | undefined;
@@ -128,7 +127,7 @@ class RunningRead implements IndexRead {
 
   /** It gives way to no other read from here on, because it cannot take back its pieces. */
   readonly send = (parts: Iterable<SentPart>): void =>
-    sendShare(this.job, [WITNESS, this.witness], parts, this.server.queries.world.work, (error, result) =>
+    sendShare(this.job, this.witness, parts, this.server.queries.world.work, (error, result) =>
       error === null ? this.finish(result!) : this.fail(error),
     );
 
@@ -154,7 +153,7 @@ class RunningRead implements IndexRead {
     if (listed === undefined) return;
     checkRights({ rights: rightsFrom(this.rights), row: this.row }, listed);
     const { slots, now, opened } = this.job;
-    if (slots) this.witness = JSON.stringify(search.fact.witness);
+    if (slots) this.witness = search.witness;
     this.index = search.open(
       listed,
       this.isAbandoned,

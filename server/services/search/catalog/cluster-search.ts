@@ -1,11 +1,14 @@
 import type { LeaderReads } from '../../../../cluster/consensus/index.js';
 import type { Clock, Random } from '../../../../cluster/environment.js';
-import type { VotedFact } from '../../../../cluster/facts/index.js';
+import type { VotedFact, Witness } from '../../../../cluster/facts/index.js';
 import type { Subject } from '../../../../cluster/keyspace/index.js';
 import { Lines } from '../../../../cluster/lines.js';
+import { type Task, wait } from '../../../../cluster/long-work.js';
 import { randomId } from '../../../../cluster/membership/index.js';
 import type { MemoryLedger } from '../../../../cluster/memory-ledger.js';
 import { TICK_MS } from '../../../../cluster/node-part.js';
+import type { PeerId } from '../../../../cluster/rpc/index.js';
+import { all } from '../../../../cluster/transactions/index.js';
 import type { HybridClock } from '../../../../cluster/versions/index.js';
 import { CommandError } from '../../../protocol/resp/index.js';
 import type { ClientState } from '../../client/index.js';
@@ -45,12 +48,10 @@ export class ClusterSearch {
   readonly places = new ReadPlaces();
   /** Keeps each client's search commands in order. A transaction starts all of them at once. */
   readonly order = new Lines<ClientState>(1);
-  readonly fact: Pick<VotedFact, 'witness' | 'isQuorum'>;
-  readonly leader: SearchWorld['leader'];
+  readonly leader: Pick<LeaderReads, 'start'>;
   readonly ledger: SearchWorld['ledger'];
 
   constructor(private readonly world: SearchWorld) {
-    this.fact = world.fact;
     this.leader = world.leader;
     this.ledger = world.ledger;
     world.fact.listen({ changed: () => this.define() });
@@ -119,6 +120,24 @@ export class ClusterSearch {
       else if (clock.elapsed() >= endMs) done(NO_MAJORITY);
       else clock.setTimer(TICK_MS, () => this.refresh(done, endMs));
     });
+  }
+
+  /** This node's word for its present `catalog`, as JSON. */
+  get witness(): string {
+    return JSON.stringify(this.world.fact.witness);
+  }
+
+  /** Whether what all these nodes had in their catalogs is as fresh as after a `refresh`. */
+  isVouchedFor(witnesses: readonly string[]): boolean {
+    return this.world.fact.isQuorum(witnesses.map((text): Witness | null => JSON.parse(text)));
+  }
+
+  /** Runs a short read on each of these members, and returns the results that come. */
+  *askMembers(members: readonly PeerId[], request: string): Task<string[]> {
+    const results = yield* wait<readonly (string | undefined)[]>((resume) =>
+      all(members, (member, _, done) => this.world.leader.askMember(member, request, done), resume),
+    );
+    return results.filter((result) => result !== undefined);
   }
 
   /** An edit that fails or changes nothing needs no vote. Libraries send FT.CREATE before every request. */

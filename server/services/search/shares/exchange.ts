@@ -9,23 +9,25 @@ import { ABANDONED } from '../indexes/index.js';
 
 /** A share lets other work run after this many parts or pauses. */
 const PARTS_AT_ONCE = 256;
+/** The key of the part by which a leader vouches for the definition that it has used. */
+const WITNESS = 'witness';
 
 /** An undefined only offers a pause. */
 export type SentPart = readonly [key: string, text: string] | undefined;
 /** The work of the client's node, which gathers the shares and writes the reply. */
-export type Join = Task<void>;
+export type Join<Result = void> = Task<Result>;
 
 /** Sends all but the last piece. `done` gets the job's result. */
 export function sendShare(
   job: ReadJob,
-  first: NonNullable<SentPart>,
+  witness: string,
   parts: Iterable<SentPart>,
   work: LongWork,
   done: (error: Error | null, result?: string) => void,
 ): void {
   function* send(): Task<string> {
     const output = new ShareOutput(job);
-    output.add(...first);
+    output.add(WITNESS, witness);
     let count = 0;
     for (const part of parts) {
       if (part !== undefined) output.add(...part);
@@ -39,14 +41,16 @@ export function sendShare(
   runTask(settle(send(), done));
 }
 
+/** Gives an error line unless the leaders, whose `witnesses` these are, had the newest definition. */
+export type Confirm = (witnesses: readonly string[], done: (failure: string | null) => void) => void;
+
 interface AskedShares {
   /** Returns the request for the leaders. */
   requestOf(wish: string): string;
   /** Set if the shares must show each transaction whole. */
   readonly subject: Subject | undefined;
   readonly mayUseLease: boolean;
-  /** Throws unless the shares were read with the newest definition of the index. */
-  confirm(parts: readonly Part[]): Task<void>;
+  readonly confirm: Confirm;
   isWanted(): boolean;
 }
 
@@ -81,7 +85,11 @@ export class Joining {
     if (typeof result === 'string') throw new CommandError(result);
     this.gathering = result;
     const { parts } = result;
-    yield* confirm(parts);
+    const witnesses = parts
+      .filter(({ key }) => key === WITNESS)
+      .map(({ text }) => text.slice(0, text.length));
+    const failure = yield* wait<string | null>((resume) => confirm(witnesses, resume));
+    if (failure !== null) throw new CommandError(failure);
     return parts;
   }
 
