@@ -195,7 +195,8 @@ describe.each([
           await pause(1);
         }
       };
-      const work = [write(), read(), read()];
+      // Each write waits for a sync and several hops, so one writer alone gets little done on a busy machine.
+      const work = [...Array.from({ length: 6 }, write), read(), read()];
       const { wires } = cluster;
       for (let i = 0; i < 3; i++) {
         await pause(500);
