@@ -23,3 +23,24 @@ it.each([
   catchUp.goOn(2, new Set([1]));
   expect(comparisons).toHaveLength(begun);
 });
+
+it('a leader compares with another peer at once if the first has gone', () => {
+  const topology = liveTopology(3, false);
+  const peers: number[] = [];
+  const promised = new Set([1, 2]);
+  const world = {
+    topology: () => topology,
+    elapsedMs: () => 0,
+    random: { next: () => 0 },
+    store: { counters: { failedCommits: 0 } },
+    repairWith: (peer: number, _register: number, done: (failure: string | null) => void) => {
+      peers.push(peer);
+      promised.delete(peer);
+      done('the peer went down');
+    },
+  };
+  const catchUp = new CatchUp(0, world as unknown as LeaderWorld);
+  catchUp.goOn(1, promised);
+  catchUp.goOn(1, promised);
+  expect([peers, catchUp.isDone(1)]).toEqual([[1, 2], false]);
+});

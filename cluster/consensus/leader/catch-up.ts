@@ -48,11 +48,12 @@ export class CatchUp {
     this.notBeforeMs = world.elapsedMs() + AGAIN_MS;
     world.repairWith(peer, this.register, (failure) => {
       this.isComparing = false;
-      if (failure !== null) return;
+      // Another peer need not wait for one that has gone.
+      if (failure !== null && promised.has(peer) && world.topology().alive[peer] === 1) return;
       // Searches wait for the catch-up, which a ring change may repeat in each phase and with several peers.
       this.notBeforeMs = 0;
       // A peer that went down meanwhile may have answered from an empty disk.
-      if (promised.has(peer)) this.compared.add(peer);
+      if (failure === null && promised.has(peer)) this.compared.add(peer);
     });
   }
 

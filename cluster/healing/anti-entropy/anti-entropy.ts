@@ -461,6 +461,8 @@ export class AntiEntropy {
     const session = this.newSession(peer, plan, (failure, refused) => {
       this.session = undefined;
       this.onSessionEnd(order, repair, failure, refused);
+      // A leader compares its shards one by one, and readers wait for the last.
+      if (range !== undefined) this.context.clock.defer(() => this.begin());
     });
     this.session = session;
     repair.begun(session.progress);

@@ -139,7 +139,8 @@ export interface RepairContext {
  * The answering side of a repair. It keeps state only for open requests: the peer asks for trees, key lists
  * and records, and pushes the records that this node lacks. While one peer is being served, other peers are
  * refused the lower levels of the tree, so that a node is not repaired by all peers at once. Requests for
- * moving slots are exempt, because they all share one throttle.
+ * moving slots are exempt, because they all share one throttle. So are those of a shard's leader: readers
+ * wait for its catch-up, and no two leaders compare the same slots.
  */
 export class Responder {
   private readonly peers = new Map<PeerId, PeerState>();
@@ -166,7 +167,8 @@ export class Responder {
     if (places.some((place) => place >= below)) return false;
     const { wire, ready } = this.ground;
     const isStream = depth >= Depth.Leaves && places.every((slot) => this.ground.isMoving(peer, slot));
-    if (!ready() || (!isStream && !this.engage(peer, depth))) {
+    const slots = depth === Depth.Slots ? places.map((branch) => branch * SLOTS_PER_BRANCH) : places;
+    if (!ready() || (!isStream && depth >= Depth.Slots && !this.engage(peer, slots))) {
       wire.sendEnd(peer, request, End.Cannot);
       return true;
     }
@@ -190,7 +192,7 @@ export class Responder {
     // The peer wrongly takes this node for a replica of the slot, so the two must be using different rings.
     if (!isReplica(range.slot)) return wire.sendEnd(peer, request, End.Cannot) >= 0;
     const isStream = isMoving(peer, range.slot);
-    if (!isStream) this.engage(peer, Depth.Leaves);
+    if (!isStream) this.engage(peer, [range.slot]);
     open.set(request, this.ground.elapsed());
     const by = isStream ? streamer : worker;
     if (what === Ask.All) {
@@ -261,7 +263,7 @@ export class Responder {
       return true;
     }
     const isMoving = this.ground.isMoving(peer, sent.slot);
-    if (!isMoving) this.engage(peer, Depth.Leaves);
+    if (!isMoving) this.engage(peer, [sent.slot]);
     push.taking++;
     const into = push;
     this.ground.intake.take(peer, sent, (taken, seq) => {
@@ -305,12 +307,10 @@ export class Responder {
     }
   }
 
-  /**
-   * Reserves this node for the peer's repair session. Returns false if another peer holds the reservation.
-   * Requests for the tree's root or branches need none, and always get true.
-   */
-  private engage(peer: PeerId, depth: number): boolean {
-    if (depth < Depth.Slots) return true;
+  /** Reserves this node for the peer's repair of these slots. Returns false if another peer has done so. */
+  private engage(peer: PeerId, slots: readonly number[]): boolean {
+    const shared = this.ground.shared(peer);
+    if (slots.length > 0 && slots.every((slot) => shared.isLedByPeer(slot))) return true;
     const now = this.ground.elapsed();
     if (this.engagedWith !== null && this.engagedWith !== peer && now - this.engagedAt < SESSION_ENDS_MS)
       return false;

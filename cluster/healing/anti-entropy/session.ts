@@ -275,8 +275,9 @@ export class RepairSession {
 
   private onBranches(theirs: Sum[] | undefined): boolean {
     if (theirs === undefined) return false;
+    const [first, end] = this.plan.range ?? [0, BRANCHES * SLOTS_PER_BRANCH];
     const branches: number[] = [];
-    for (let branch = 0; branch < BRANCHES; branch++)
+    for (let branch = Math.floor(first / SLOTS_PER_BRANCH); branch * SLOTS_PER_BRANCH < end; branch++)
       if (!same(theirs[branch], this.shared.branch(branch))) branches.push(branch);
     if (branches.length === 0) this.allCompared([]);
     else {

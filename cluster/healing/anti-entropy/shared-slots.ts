@@ -33,13 +33,19 @@ export class SharedSlots {
   readonly count: number;
 
   constructor(
-    topology: Topology,
-    peer: PeerId,
+    private readonly topology: Topology,
+    private readonly peer: PeerId,
     private readonly trees: SlotTrees,
   ) {
     const theirs = topology.slotsOf(peer);
     this.has = topology.slotsWhere((slot) => topology.isReplica[slot] === 1 && theirs[slot] === 1);
     this.count = topology.samples.reduce((sum, { slot, count }) => sum + this.has[slot] * count, 0);
+  }
+
+  /** Whether the peer leads the slot's shard, in a cluster that has several. */
+  isLedByPeer(slot: number): boolean {
+    const { hasSteps, shards, firstLive } = this.topology;
+    return hasSteps && shards > 1 && firstLive[slot] === this.peer;
   }
 
   root(): Sum {

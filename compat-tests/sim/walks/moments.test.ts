@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { LeaderRead } from '../../../cluster/consensus/index.js';
+import { tagOf } from '../../../cluster/ring/index.js';
 import {
   conditionAfterChance,
   keylessScript,
@@ -10,6 +11,7 @@ import {
 } from '../transactions/placed-reads.js';
 import { A, B, ROUNDS_MS } from '../transactions/scenes.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
 import {
   conditionUnderHold,
   expiryBetweenShares,
@@ -61,6 +63,36 @@ describe('with shards', () => {
     leaderReads.start = start;
     for (const read of held) leaderReads.start(read);
     expect(listed()).toMatch(/^\[\S+ \S+\]$/);
+  });
+
+  it('leaders catch up with one peer at the same time, and pause for no shard', () => {
+    const scene = new ThreeNodes(1, { sharding: 'consensus', maxHintsBytes: 0 });
+    const { world, first, second, third } = scene;
+    const { shards, shardWidth } = first.instance!.node.topology;
+    // The peer differs in each shard, because it misses these writes.
+    third.crash();
+    world.runFor(NOTICED_MS);
+    for (let shard = 0; shard < shards; shard++) scene.ask(first, `SET ${tagOf(shard * shardWidth + 1)} 1`);
+    third.start();
+    const peerOf = ({ instance }: SimNode): number =>
+      instance!.node.topology.members.findIndex(({ busAddress }) => busAddress === third.address);
+    world.runUntil(() =>
+      [first, second].every((leader) => leader.instance!.node.topology.alive[peerOf(leader)] === 1),
+    );
+    const failures: (string | null)[] = [];
+    let asked = 0;
+    for (const leader of [first, second]) {
+      const { node, assembly } = leader.instance!;
+      for (let slot = 0; slot < shards * shardWidth; slot += shardWidth) {
+        if (node.topology.firstLive[slot] !== node.topology.self) continue;
+        asked++;
+        assembly.repair.repairWith(peerOf(leader), (failure) => failures.push(failure), slot);
+      }
+    }
+    // Less than two ticks.
+    world.runFor(90);
+    expect(asked).toBeGreaterThan(4);
+    expect(failures).toEqual(Array(asked).fill(null));
   });
 
   it('walks store nothing while no key comes or goes', () => {
