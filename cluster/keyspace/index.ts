@@ -7,7 +7,7 @@ export type { ShownByPolicy } from './local-keyspace.js';
 export { LOAD_QUERY, Loads } from './member-loads.js';
 export type { ClusterMoments } from './moments/cluster-moments.js';
 export type { Subject } from './moments/share-watches.js';
-export { CURSOR_VERSIONS } from './rehashed-walks.js';
+export { ALL_AT_ONCE, CURSOR_VERSIONS, isStalled } from './rehashed-walks.js';
 export {
   cursorAt,
   KEYS_PER_SCAN,

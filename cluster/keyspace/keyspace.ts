@@ -14,7 +14,7 @@ import { MajorityWalks, type MajorityWorld } from './majority-walks.js';
 import { ClusterMoments } from './moments/cluster-moments.js';
 import { walksAtOneMoment } from './moments/moment-walks.js';
 import { AT_MOMENT, CHECK, ShareWatches } from './moments/share-watches.js';
-import { listsAcrossRehash, scansAcrossRehash } from './rehashed-walks.js';
+import { listsAcrossRehash, type RehashedWalksWorld, scansAcrossRehash } from './rehashed-walks.js';
 import { ReplicaWalks } from './replica-walks.js';
 import { ShareWalks } from './share-walks.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
@@ -47,7 +47,7 @@ export class ClusterKeyspace implements NodePart {
   private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
   private readonly store: RecordStore;
-  private readonly clock: NodeContext['clock'];
+  private readonly rehash: Pick<RehashedWalksWorld, 'clock' | 'version' | 'isStuck'>;
   private readonly world: Omit<LeaderWalksWorld, 'withoutLeader'> & MajorityWorld;
 
   constructor(
@@ -76,10 +76,14 @@ export class ClusterKeyspace implements NodePart {
     leaderReads.jobs.dispatch = dispatch;
     this.parts = parts;
     this.store = store;
-    this.clock = clock;
     this.stale = new StaleReplicas(() => parts.gossip);
     this.replicas = new ReplicaWalks(node, local, this.stale, context);
-    const waiting = { clock, version: this.version, mayEndEmpty: false, isWanted: () => true };
+    this.rehash = {
+      clock,
+      version: this.version,
+      isStuck: () => store.slots.isRehashing && store.writeError !== null,
+    };
+    const waiting = { ...this.rehash, mayEndEmpty: false, isWanted: () => true };
     this.ofReplicas = scansAcrossRehash(listsAcrossRehash(this.replicas, waiting), waiting);
     const reads: MajorityWorld['reads'] = () => node.coordinator.reads;
     this.world = { node, store, local, registers, leaderReads, reads, topology, clock, random };
@@ -89,7 +93,7 @@ export class ClusterKeyspace implements NodePart {
   /** Use these only if the cluster `hasLeaderWalks`. */
   ofLeaders(walker: Walker): Walks {
     const { isEnclosed, isWanted } = walker;
-    const waiting = { clock: this.clock, version: this.version, mayEndEmpty: !isEnclosed, isWanted };
+    const waiting = { ...this.rehash, mayEndEmpty: !isEnclosed, isWanted };
     return scansAcrossRehash(this.leaderWalks(walker), waiting);
   }
 

@@ -11,7 +11,7 @@ import { pickKey } from './random-key.js';
 import { REHASHING } from './rehashed-walks.js';
 import { type ShareQuestion, STUCK, UNREADABLE } from './share-walks.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
-import type { KeyList, ListFilter, Walks } from './walks.js';
+import type { KeyList, Walks } from './walks.js';
 
 const TOO_LONG = 'ERR the names of the keys are longer than a message between nodes may be';
 const PART_STUCK =
@@ -113,7 +113,7 @@ export class LeaderWalks implements Walks {
     });
   }
 
-  list(db: number, list: KeyList, done: Done, { texts = [], slots }: ListFilter = {}): void {
+  list(db: number, list: KeyList, done: Done, { type, texts = [], slots }: ScanFilter = {}): void {
     const newPart = (): Part => {
       const part = list.newPart();
       const take = (text: string): boolean => {
@@ -124,11 +124,14 @@ export class LeaderWalks implements Walks {
       return { take, drop: () => part.drop() };
     };
     this.gather(slots, done, {
-      question: { walk: 'list', db, texts },
+      question: { walk: 'list', db, type, texts },
       newPart,
       isFull: () => list.isFull,
       withoutLeader: (marks, ended) =>
-        this.world.withoutLeader.list(db, list, ended, { texts, slots: marks }),
+        // Only a scan that meets moving rows asks for a type, which a list of the majority cannot tell.
+        type === undefined
+          ? this.world.withoutLeader.list(db, list, ended, { texts, slots: marks })
+          : ended(REHASHING),
     });
   }
 

@@ -11,6 +11,10 @@ export interface ScanFilter {
   readonly slots?: Uint8Array | undefined;
   /** If set, a leader's scan fails with `REHASHING` unless its rows are placed by these slot prefixes. */
   readonly prefixesVersion?: number | undefined;
+  /**
+   * The COUNT of a SCAN in a script or transaction. That holds all keys, so it must not wait while rows move.
+   */
+  readonly enclosedCount?: number | undefined;
 }
 
 /** Asks for about `count` keys, from the cursor `from` to before the slot `end`. */

@@ -9,14 +9,7 @@ import { parse, Query } from './keyspace-questions.js';
 import type { ScanFilter } from './listed-scan.js';
 import type { LocalKeyspace } from './local-keyspace.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
-import {
-  cursorAt,
-  type KeyList,
-  type KeyListPart,
-  type ListFilter,
-  listByScans,
-  type Walks,
-} from './walks.js';
+import { cursorAt, type KeyList, type KeyListPart, listByScans, type Walks } from './walks.js';
 
 const READS_AT_ONCE = 256;
 const NO_MAJORITY =
@@ -74,7 +67,7 @@ export class MajorityWalks implements Omit<Walks, 'randomKey'> {
     scanRuns(slots ?? SlotRanges.ALL.marks, cursor, count, scanRun, done, endOfRun);
   }
 
-  list(db: number, list: KeyList, done: Done, { slots = SlotRanges.ALL.marks }: ListFilter = {}): void {
+  list(db: number, list: KeyList, done: Done, { slots = SlotRanges.ALL.marks }: ScanFilter = {}): void {
     const { clock, topology } = this.world;
     const listFrom = (from: number, tries = 1): void => {
       const first = slots.indexOf(1, from);

@@ -9,12 +9,19 @@ import { cursorAt, type KeyList, type KeyListPart, type Walks } from './walks.js
  * A cursor is a multiple of this, plus the version of the slot prefixes modulo this. No higher bit is free,
  * because Lua prints only 14 digits.
  */
-export const CURSOR_VERSIONS = 4;
+export const CURSOR_VERSIONS = 256;
 /** The failure of a leader's scan if its rows are not placed by the prefixes that the question names. */
 export const REHASHING = 'rehashing';
 
-/** Under any prefixes but the first, this cursor stands for the first key, as 0 does. */
-const FROM_START = 1;
+/** The cursors below `CURSOR_VERSIONS` stand for the first key. Empty pages return these two. */
+const [FROM_START, FROM_START_AGAIN] = [1, 2];
+/** While rows move, a script's scan gets all keys in one page from this cursor. */
+export const ALL_AT_ONCE = 3;
+/** With more keys than this, such a scan waits until the rows have moved. */
+const MOST_AT_ONCE = 1_000_000;
+const DISK_FAILS =
+  'MISCONF a scan must wait until keys have moved to new slots, but the disk of this node takes no writes: mend it, or ask another node';
+const CLIENT_LEFT = 'ERR the client has left';
 const AGAIN_MS = 20;
 /** A scan that has waited so long returns an empty page, so that no client times out. */
 const WAIT_MAX_MS = 200;
@@ -23,9 +30,16 @@ export interface RehashedWalksWorld {
   readonly clock: Clock;
   /** The version of the slot prefixes, or undefined while this node's rows move. */
   version(): number | undefined;
-  /** A script must wait without a limit: it would get the same empty page for ever. */
+  /** False for a script or transaction, which would get the same empty page for ever. */
   readonly mayEndEmpty: boolean;
   isWanted(): boolean;
+  /** Whether this node's rows cannot move. */
+  isStuck(): boolean;
+}
+
+/** Whether the cursor comes from a scan that has not begun, because rows move. */
+export function isStalled(cursor: number): boolean {
+  return cursor === FROM_START || cursor === FROM_START_AGAIN;
 }
 
 /**
@@ -36,16 +50,30 @@ export function scansAcrossRehash(walks: Walks, world: RehashedWalksWorld): Walk
   const { clock } = world;
   const scan: Walks['scan'] = (db, cursor, count, done, filter) => {
     const until = clock.elapsed() + WAIT_MAX_MS;
-    const again = (): void => {
-      const isOver = !world.isWanted() || (world.mayEndEmpty && clock.elapsed() >= until);
-      if (isOver) done(null, cursor || FROM_START, []);
+    const wait = (): void => {
+      if (!world.isWanted()) done(CLIENT_LEFT, 0, []);
+      else if (world.isStuck()) done(DISK_FAILS, 0, []);
+      else if (world.mayEndEmpty && clock.elapsed() >= until) done(null, cursor || FROM_START, []);
       else clock.setTimer(AGAIN_MS, attempt);
+    };
+    let enclosedCount = filter?.enclosedCount;
+    const again = (): void => {
+      const most = enclosedCount;
+      if (most === undefined) return wait();
+      enclosedCount = undefined;
+      walks.size(db, (failure, size) => {
+        if (failure !== null) done(failure, 0, []);
+        else if (size <= most || cursor === ALL_AT_ONCE) listAtOnce(walks, db, filter, done, wait);
+        // A script keeps its pages by their cursors, so the next one must differ.
+        else done(null, cursor === FROM_START ? FROM_START_AGAIN : FROM_START, []);
+      });
     };
     const attempt = (): void => {
       const version = world.version();
       if (version === undefined) return again();
       const stamp = version % CURSOR_VERSIONS;
-      const from = version === 0 ? cursor : cursor % CURSOR_VERSIONS === stamp ? cursor - stamp : 0;
+      const isAnew = cursor < CURSOR_VERSIONS || (version > 0 && cursor % CURSOR_VERSIONS !== stamp);
+      const from = isAnew ? 0 : cursor - stamp;
       const scanned: Scanned = (failure, next, keys) => {
         if (failure === REHASHING || world.version() !== version) again();
         else done(failure, next && next + stamp, keys);
@@ -57,12 +85,41 @@ export function scansAcrossRehash(walks: Walks, world: RehashedWalksWorld): Walk
   return { ...bound(walks), scan };
 }
 
+/** A leader's `list` has the keys of one moment, also while rows move. */
+function listAtOnce(
+  walks: Walks,
+  db: number,
+  filter: ScanFilter | undefined,
+  done: Scanned,
+  otherwise: () => void,
+): void {
+  const parts = new Set<(readonly string[])[]>();
+  let count = 0;
+  const list: KeyList = {
+    newPart(): KeyListPart {
+      const pages: (readonly string[])[] = [];
+      parts.add(pages);
+      const add = (keys: readonly string[]): void => {
+        pages.push(keys);
+        count += keys.length;
+      };
+      return { add, drop: () => void parts.delete(pages) };
+    },
+    get isFull(): boolean {
+      return count > MOST_AT_ONCE;
+    },
+  };
+  const listed = (failure: string | null): void =>
+    failure === REHASHING || list.isFull ? otherwise() : done(failure, 0, [...parts].flat(2));
+  walks.list(db, list, listed, filter);
+}
+
 /** Makes a `list` that goes page by page begin anew if rows have moved meanwhile. */
 export function listsAcrossRehash(walks: Walks, world: RehashedWalksWorld): Walks {
   const list: Walks['list'] = (db, into, done, filter) => {
     const version = world.version();
     const again = (): void => void world.clock.setTimer(AGAIN_MS, () => list(db, into, done, filter));
-    if (version === undefined) return again();
+    if (version === undefined) return world.isStuck() ? done(DISK_FAILS) : again();
     const parts: KeyListPart[] = [];
     const noted: KeyList = {
       newPart: () => parts[parts.push(into.newPart()) - 1],

@@ -21,7 +21,7 @@ import type { LocalKeyspace } from './local-keyspace.js';
 import { pickKey } from './random-key.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
 import type { StaleReplicas } from './stale-replicas.js';
-import { cursorAt, type KeyList, type ListFilter, listByScans, type Walks } from './walks.js';
+import { cursorAt, type KeyList, listByScans, type Walks } from './walks.js';
 
 const ALL_SLOTS = SlotRanges.ALL.list;
 
@@ -158,7 +158,7 @@ export class ReplicaWalks implements Walks {
     });
   }
 
-  list(db: number, list: KeyList, done: (f: Failure) => void, filter?: ListFilter): void {
+  list(db: number, list: KeyList, done: (f: Failure) => void, filter?: ScanFilter): void {
     listByScans(this, db, list, done, filter);
   }
 

@@ -167,10 +167,10 @@ export class ShareWalks {
   /** Lists the marked slots as they are at this call. If that fails, it ends the job in place of `done`. */
   private listMoment(walk: Walk, marks: Uint8Array, take: TakePage, done: (rest: string[]) => void): void {
     const { store, counts, local, clock } = this.world;
-    const { job, db, texts = [], now } = walk;
+    const { job, db, type, texts = [], now } = walk;
     const flushedUpTo = store.flushedUpTo(db);
     const isWanted = (slot: number, key: string): boolean => marks[slot] === 1 && containsAll(key, texts);
-    const moment = new KeysOfMoment(counts, db, local.thereIn(db, undefined, now), isWanted);
+    const moment = new KeysOfMoment(counts, db, local.thereIn(db, type, now), isWanted);
     const scanRun = (from: number, end: number, count: number, ended: Scanned): void =>
       this.scanRun(walk, from, end, count, ended);
     const scanned: Scanned = (failure, next, keys) => {

@@ -32,14 +32,12 @@ export interface Walks {
    */
   scan(db: number, cursor: number, count: number, done: Scanned, filter?: ScanFilter): void;
   /** Finds all keys. */
-  list(db: number, list: KeyList, done: (failure: Failure) => void, filter?: ListFilter): void;
+  list(db: number, list: KeyList, done: (failure: Failure) => void, filter?: ScanFilter): void;
   /** `slots` narrows this and `randomKey` as it does a scan. */
   size(db: number, done: (failure: Failure, keys: number) => void, slots?: Uint8Array): void;
   /** The key is undefined if the database is empty. */
   randomKey(db: number, done: (failure: Failure, key: string | undefined) => void, slots?: Uint8Array): void;
 }
-
-export type ListFilter = Omit<ScanFilter, 'type'>;
 
 /** Returns the scan cursor that points at this key. */
 export function cursorAt(key: string): number {
@@ -82,7 +80,7 @@ export function listByScans(
   db: number,
   list: KeyList,
   done: (failure: Failure, next: number) => void,
-  filter?: ListFilter,
+  filter?: ScanFilter,
 ): void {
   const part = list.newPart();
   const take = (keys: readonly string[]): boolean => {

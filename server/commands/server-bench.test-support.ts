@@ -152,7 +152,7 @@ export class TestDesk {
 export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspace): CommandSpec[] {
   const { values } = Settings.load({ flags: { databases: '16' }, env: {} });
   const search = { afterFlush: (_: unknown, done: unknown) => done };
-  const server = { keyspace, search, topology: () => null, settings: { values } };
+  const server = { keyspace, search, topology: () => null, ring: () => null, settings: { values } };
   return rows.map((row) => ({
     ...row,
     subcommands: undefined,

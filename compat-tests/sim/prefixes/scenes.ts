@@ -75,6 +75,63 @@ export const scanAcrossChange = inShortSteps((scene) => {
   scene.expect('the keys found', String(found.size), String(JOBS.length));
 });
 
+const SCAN_LOOP = `
+local cursor, found, pages = '0', 0, 0
+repeat
+  local page = redis.call('scan', cursor, 'match', 'uj:*', 'type', 'string', 'count', 7)
+  cursor, found, pages = page[1], found + #page[2], pages + 1
+until cursor == '0'
+redis.call('set', KEYS[1], found)
+return {found, pages > 20 and 'paged'}`;
+
+/** Scripts and transactions that scan hold all keys, so they must not wait for the walk. */
+export const scansThatHoldKeys = inShortSteps((scene) => {
+  const { world, first, second } = scene;
+  fill(scene);
+  scene.ask(first, 'SADD uj:set a');
+  const releases = world.nodes.map(holdWalk);
+  scene.ask(first, `KV.PREFIXES SET ${PREFIXES}`);
+  world.runFor(NOTICED_MS);
+  scene.ask(first, 'APPEND uj:3 w');
+  const step = "EVAL return{redis.call('incr',KEYS[1]),redis.call('scan',ARGV[1])} 1 n";
+  const steps = scene.ask(second, `${step} 0`, `${step} 1`, `${step} 2`);
+  scene.expect('single steps', steps, '[1 [1 []]] [2 [2 []]] [3 [1 []]]');
+  const transaction = scene.ask(second, 'MULTI', 'INCR n', 'SCAN 0 COUNT 1000000 TYPE set', 'EXEC');
+  scene.expect('a transaction', transaction, 'OK QUEUED QUEUED [4 [0 [uj:set]]]');
+  scene.expect('a loop', scene.sendCommands(second, [['EVAL', SCAN_LOOP, '1', 'n']])(), '[200 paged]');
+  for (const release of releases) release();
+});
+
+/** The client of a check is killed while that waits for the walk. */
+export const checkOfKilledClient = inShortSteps((scene) => {
+  const { world, first } = scene;
+  fill(scene);
+  const release = holdWalk(first);
+  scene.ask(first, `KV.PREFIXES SET ${PREFIXES}`);
+  scene.send(first, 'KV.PREFIXES CHECK a:');
+  world.runFor(NOTICED_MS);
+  scene.ask(first, 'CLIENT KILL TYPE normal');
+  world.runFor(NOTICED_MS);
+  release();
+  scene.expect('the node', scene.ask(first, 'GET uj:1'), 'v');
+});
+
+/** A disk fills before the walk has ended. */
+export const walkOnFullDisk = inShortSteps((scene) => {
+  const { world, first, second } = scene;
+  fill(scene);
+  const release = holdWalk(second);
+  scene.ask(first, `KV.PREFIXES SET ${PREFIXES}`);
+  world.runFor(NOTICED_MS);
+  second.disk.full = true;
+  release();
+  world.runFor(NOTICED_MS);
+  scene.expect('the scan', scene.ask(second, 'SCAN 0').split(' ')[0], 'MISCONF');
+  second.disk.full = false;
+  world.runFor(3 * NOTICED_MS);
+  scene.expect('later', scene.ask(second, 'SCAN 0 COUNT 1000 MATCH uj:7'), '[0 [uj:7]]');
+});
+
 /** A node that has missed the keys takes the lead, while the only other copy of them is moving. */
 export const catchUpDuringWalk = inShortSteps((scene) => {
   const { world, first, second, third } = scene;

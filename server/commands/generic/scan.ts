@@ -50,8 +50,11 @@ export const scanCommand: ServerCommandSpec = {
     const { settings } = call.server;
     const keyspace = walksOf(call);
     const { count, askedFor, pattern = '*' } = options;
-    const step = (): void => keyspace.scan(db, cursor, count, tell, { type, texts: globTexts(pattern) });
+    const enclosedCount = call.isInner ? (askedFor ?? count) : undefined;
+    const filter = { type, texts: globTexts(pattern), enclosedCount };
+    const step = (): void => keyspace.scan(db, cursor, count, tell, filter);
     if (askedFor === undefined || cursor !== 0 || type !== undefined) return step();
+    if (call.server.ring()?.rehashing.isPending) return step();
     // A COUNT above the cap asks for many keys at once. If it covers all keys, return them in one reply, as
     // KEYS does.
     keyspace.size(db, (failure, size) => {

@@ -1,9 +1,9 @@
 import type { Clock, Log } from '../../../cluster/environment.js';
 import type { Assembly } from '../../../cluster/node/index.js';
-import { slotPrefixes } from '../../../cluster/ring/index.js';
 import type { Snapshot, SnapshotKey } from '../../../cluster/snapshot/index.js';
 import { BEFORE_ALL_EXPIRIES } from '../../../storage/values/index.js';
 import { isPlainDefaultUser } from '../../protocol/formats/index.js';
+import { toWire } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { quoted } from '../../services/call/index.js';
 import { PREFIXES_FIELD, type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
@@ -164,6 +164,7 @@ export class Backup {
     const { libraries, indexes } = given ?? definitionsOf(this.host.server());
     const server = this.host.server();
     const { origin, users } = server;
+    const { slotPrefixes } = server.settings.values;
     // The default user comes last, because a restore that runs as that user may lose its rights by restoring
     // it.
     const ownUsers = users.sorted().filter(({ line }) => !isPlainDefaultUser(line));
@@ -172,7 +173,7 @@ export class Backup {
     file.field('ctime', String(Math.floor(snapshot.now / 1000)));
     file.ownField({ kind: 'version', version: VERSION });
     if (origin.fact.value.isStandalone) file.ownField({ kind: 'standalone' });
-    if (slotPrefixes() !== '') file.field(PREFIXES_FIELD, slotPrefixes());
+    if (slotPrefixes !== '') file.field(PREFIXES_FIELD, toWire(slotPrefixes));
     if (contents === 'all' || contents === 'functions')
       for (const { code } of libraries.values()) file.library(code);
     if (contents === 'all')

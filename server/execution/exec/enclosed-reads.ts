@@ -117,7 +117,8 @@ function storedPage(run: Run, command: QueuedCommand): string {
   if (page !== undefined) return page;
   const ask = (argv: readonly string[], tell: (reply: string) => void): void =>
     void run.startCall({ ...command, argv }, 2, (reply) => tell(joined(reply)));
-  throw new LacksAnswer((done) => scans.read(command.db, command.argv, ask, done));
+  const version = (): number => run.executor.server.topology()?.ring.prefixes?.version ?? 0;
+  throw new LacksAnswer((done) => scans.read(command.db, command.argv, { ask, version }, done));
 }
 
 /** If the request has `Draws`, they have a say in RANDOMKEY. */

@@ -25,7 +25,7 @@ it('pages of a large COUNT fit into unpack where those of SCAN itself do', () =>
   let cursor = '0';
   do {
     const argv = ['scan', cursor, 'match', 'a:*', 'count', '10000'];
-    if (pages.find(0, argv) === undefined) pages.read(0, argv, scan, () => {});
+    if (pages.find(0, argv) === undefined) pages.read(0, argv, { ask: scan, version: () => 0 }, () => {});
     const [next, ...keys] = bulksOf(pages.find(0, argv)!);
     expect(keys.length).toBeLessThan(UNPACK_LIMIT);
     found.push(...keys);
@@ -47,7 +47,7 @@ it.each([
   };
   let cursor = '0';
   do {
-    pages.read(0, ['scan', cursor], ask, () => {});
+    pages.read(0, ['scan', cursor], { ask, version: () => 1 }, () => {});
     const [next, ...keys] = bulksOf(pages.find(0, ['scan', cursor])!);
     found.push(...keys);
     cursor = next;

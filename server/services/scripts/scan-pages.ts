@@ -1,4 +1,4 @@
-import { CURSOR_VERSIONS, cursorAt } from '../../../cluster/keyspace/index.js';
+import { ALL_AT_ONCE, CURSOR_VERSIONS, cursorAt, isStalled } from '../../../cluster/keyspace/index.js';
 import { slotPrefixes } from '../../../cluster/ring/index.js';
 import { optionOf, scanReply } from './own-writes.js';
 import { bulksOf } from './reply-bulks.js';
@@ -31,8 +31,12 @@ const MOST_BYTES = 32 << 20;
 /** The approximate memory overhead of one cached reply, in addition to its text. */
 const PAGE_BYTES = 256;
 
-/** Runs a command, and calls `done` with its reply, either synchronously or later. */
-type Ask = (argv: readonly string[], done: (reply: string) => void) => void;
+interface ScanSource {
+  /** Runs a command, and calls `done` with its reply, either synchronously or later. */
+  readonly ask: (argv: readonly string[], done: (reply: string) => void) => void;
+  /** The version of the slot prefixes. */
+  readonly version: () => number;
+}
 
 interface Found {
   readonly key: string;
@@ -70,7 +74,8 @@ export class ScanPages {
    * Fetches the reply for this SCAN, and perhaps later ones. Once `done` is called, `find` returns that
    * reply.
    */
-  read(db: number, argv: readonly string[], ask: Ask, done: () => void): void {
+  read(db: number, argv: readonly string[], source: ScanSource, done: () => void): void {
+    const { ask } = source;
     if (this.bytes > MOST_BYTES) this.forget();
     const name = nameOf(db, argv);
     const walk: Walk = this.walks.get(name) ?? { pages: new Map(), reads: 0, prefixes: slotPrefixes() };
@@ -78,16 +83,18 @@ export class ScanPages {
     const stamp = Number(argv[1]) % CURSOR_VERSIONS;
     const isRestamped = (next: string): boolean => next !== '0' && Number(next) % CURSOR_VERSIONS !== stamp;
     const answer = (reply: string): void => {
-      if (walk.prefixes !== slotPrefixes() && !reply.startsWith('-')) {
-        const [next] = bulksOf(reply);
-        if (next === '0' || isRestamped(next)) walk.returned = keysBefore(argv[1], walk.pages);
-      }
+      const next = cursorOf(reply);
+      // One empty page suits a script that takes one step. A script that loops needs the keys.
+      if (isStalled(Number(next)) && walk.reads > 1) return this.readAll(walk, argv, source, done);
+      if (walk.prefixes !== slotPrefixes() && next !== undefined && (next === '0' || isRestamped(next)))
+        walk.returned = keysBefore(argv[1], walk.pages);
       this.keep(walk, argv[1], reply);
       done();
     };
     const count = countOf(argv);
     const ahead = AHEAD[Math.min(walk.reads++, AHEAD.length) - 1] ?? 0;
-    if (!LATER_CURSOR.test(argv[1]) || !(count >= 1 && count < ahead)) return ask(argv, answer);
+    if (!LATER_CURSOR.test(argv[1]) || isStalled(Number(argv[1])) || !(count >= 1 && count < ahead))
+      return ask(argv, answer);
     const first = Number(argv[1]);
     const found: Found[] = [];
     const step = (cursor: string, wanted: number, left: number): void =>
@@ -95,12 +102,9 @@ export class ScanPages {
         if (reply.startsWith('-')) return answer(reply);
         const [next, ...keys] = bulksOf(reply);
         // After a change of the slot prefixes the scan begins anew, which only SCAN itself can tell.
-        if (isRestamped(next) || walk.prefixes !== slotPrefixes()) return ask(argv, answer);
-        for (const key of keys) {
-          const place = cursorAt(key);
-          const at = place - (place % CURSOR_VERSIONS) + stamp;
-          if (at >= first) found.push({ key, at });
-        }
+        const isAnew = isStalled(Number(next)) || isRestamped(next) || walk.prefixes !== slotPrefixes();
+        if (isAnew) return ask(argv, answer);
+        for (const one of placed(keys, stamp)) if (one.at >= first) found.push(one);
         if (next !== '0' && Number(next) <= first) return step(argv[1], STEP, 0);
         if (next !== '0' && left > 0) return step(next, STEP, left - STEP);
         for (const [at, page] of pagesOf(argv[1], found, count, next)) this.keep(walk, at, page);
@@ -108,6 +112,18 @@ export class ScanPages {
       });
     if (ahead === STEP) step('0', MOST_AT_ONCE, 0);
     else step(argv[1], Math.min(ahead, STEP), ahead - STEP);
+  }
+
+  /** Begins the scan anew while rows move to other slots. No cursor could go through them in order. */
+  private readAll(walk: Walk, argv: readonly string[], { ask, version }: ScanSource, done: () => void): void {
+    ask(argv.with(1, String(ALL_AT_ONCE)), (reply) => {
+      const [next, ...keys] = reply.startsWith('-') ? [] : bulksOf(reply);
+      walk.returned = keysBefore(argv[1], walk.pages);
+      const found = placed(keys, version() % CURSOR_VERSIONS);
+      if (next !== '0') this.keep(walk, argv[1], reply);
+      else for (const [at, page] of pagesOf(argv[1], found, countOf(argv), next)) this.keep(walk, at, page);
+      done();
+    });
   }
 
   private keep({ pages, returned }: Walk, cursor: string, reply: string): void {
@@ -143,6 +159,18 @@ function pagesOf(first: string, found: Found[], count: number, end: string): Map
     page.push(key);
   }
   return pages.set(cursor, scanReply(end, page));
+}
+
+function placed(keys: readonly string[], stamp: number): Found[] {
+  return keys.map((key) => {
+    const place = cursorAt(key);
+    return { key, at: place - (place % CURSOR_VERSIONS) + stamp };
+  });
+}
+
+/** Returns the cursor of a SCAN reply, or undefined for an error. */
+function cursorOf(reply: string): string | undefined {
+  return /^\*2\r\n\$\d+\r\n(\d+)/.exec(reply)?.[1];
 }
 
 /** Returns the keys of the pages that have led to this cursor. */
