@@ -100,7 +100,10 @@ export class RingParts {
     this.control = new RingControl({
       register: this.register,
       shape: { replicas, vnodes },
-      rehashing: () => ({ isPending: prefixChange.pending.length > 0, moved: prefixChange.moved }),
+      rehashing: () => {
+        const { pending, moved } = prefixChange;
+        return { isPending: pending.length > 0, members: pending, moved };
+      },
       hasIndexes: () => this.searchIndexes.text !== '',
       ring: () => members.ring,
       topology: context.topology,

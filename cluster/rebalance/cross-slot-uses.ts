@@ -16,6 +16,9 @@ const NAMED_USES = 3;
 const SERVED =
   /\(not atomic\)$|^(WATCH|MSET(NX|EX)?|MGET|DEL|UNLINK|EXISTS|TOUCH|JSON\.M[GS]ET|XREAD(GROUP)?|B?[LZ]MPOP|B[LR]POP|BZPOP(MIN|MAX))$/;
 
+/** Stands for the commands that left no use, because a dropped prefix had kept their keys together. */
+export const UNDER_DROPPED_PREFIX = 'any command of a dropped prefix';
+
 const isRefused = ({ command }: CrossSlotUse): boolean => !SERVED.test(command);
 
 export interface CrossSlotUsesWorld {
@@ -54,6 +57,13 @@ export class CrossSlotUses {
       'a client uses keys of several slots together, which works in this unsharded cluster but would be refused after sharding; no action is needed unless you plan to shard (see ringkv shard --check)',
     );
     this.world.tell();
+  }
+
+  /** Call it before the slot prefixes change. The new uses do not count if the change then fails. */
+  noteDropped(inForce: string, next: string): void {
+    for (const prefix of inForce.split(' ').filter(Boolean))
+      if (keepsTogether(inForce, prefix) && !keepsTogether(next, prefix))
+        if (this.add({ command: UNDER_DROPPED_PREFIX, keys: `${prefix}*`, prefix })) this.world.tell();
   }
 
   /** Whether a further use would be recorded. */

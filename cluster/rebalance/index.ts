@@ -2,7 +2,7 @@
 // new ring.
 
 export { AutoSharding, saferReplicas } from './auto-sharding.js';
-export { CROSS_SLOT_ROW, CrossSlotUses, namedUses } from './cross-slot-uses.js';
+export { CROSS_SLOT_ROW, CrossSlotUses, namedUses, UNDER_DROPPED_PREFIX } from './cross-slot-uses.js';
 export { forgetMemory } from './forget-votes.js';
 export { forSiblings, keepsTogether } from './kept-together.js';
 export { MigrationTasks } from './migration-tasks.js';

@@ -53,6 +53,8 @@ const UPGRADE_FOR_SEARCH =
 export interface Rehashing {
   /** Whether a live member still moves rows. */
   readonly isPending: boolean;
+  /** Those members. */
+  readonly members: readonly number[];
   /** The rows that this node's walk has moved. */
   readonly moved: number;
 }
@@ -88,7 +90,7 @@ export class RingControl {
   }
 
   get rehashing(): Rehashing {
-    return this.world.rehashing?.() ?? { isPending: false, moved: 0 };
+    return this.world.rehashing?.() ?? { isPending: false, members: [], moved: 0 };
   }
 
   /** The reason why not even an operator may give the cluster shards, or finish the switch under way. */

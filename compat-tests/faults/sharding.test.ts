@@ -1,6 +1,6 @@
 // @module-tag redis
 import { execFile } from 'node:child_process';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parseReply } from '../differential/reply-tree.js';
 import { KEYS } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster } from '../harness/servers.js';
@@ -122,4 +122,16 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
       text: expect.stringMatching(/at most 3 members/),
     });
   });
+});
+
+it('ringkv shard keeps a prefix of the config that is not ASCII', { timeout: 60_000 }, async () => {
+  const single = await RingCluster.start(1, { 'slot-prefixes': 'größe:' });
+  onTestFinished(() => single.stop());
+  const [node] = single.nodes;
+  const ask = (command: string): ReturnType<typeof run> =>
+    run(process.execPath, MAIN, command, '--port', String(node.port));
+  await node.command('LMOVE', 'a:wait', 'a:busy', 'LEFT', 'LEFT');
+  expect((await ask('prefixes')).text).toBe('slot-prefixes "größe:"\n');
+  expect(await ask('shard')).toMatchObject({ code: 0 });
+  expect((await ask('prefixes')).text).toBe('slot-prefixes "größe: a:"\n');
 });

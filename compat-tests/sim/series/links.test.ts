@@ -267,7 +267,7 @@ describe('a rule across slots', () => {
     const fourth = world.addNode({ seeds: world.someMembers() });
     fourth.start();
     world.runFor(3000);
-    expect(scene.askAt(fourth, 'GET key')).toMatch(/prefixes have changed.*run ringkv shard,/);
+    expect(scene.askAt(fourth, 'GET key')).toMatch(/dropped prefix on a:.*run ringkv shard,/);
     expect(scene.askAt(world.nodes[0], 'KV.SHARD CHECK ALL')).toMatch(
       /slot-prefixes b: a: .*obstacles \[\].*a compaction rule/,
     );

@@ -1,12 +1,17 @@
 import { KEYS_PER_SCAN, scanPages } from '../../../cluster/keyspace/index.js';
-import { slotOf, slotPrefixes, slotsBy } from '../../../cluster/ring/index.js';
+import { ClusterLevel, slotOf, slotsBy } from '../../../cluster/ring/index.js';
 import { Errors, fromWire } from '../../protocol/resp/index.js';
-import { type ServerCall, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
+import {
+  prefixesInForce,
+  type ServerCall,
+  type ServerCommandSpec,
+  walksOf,
+} from '../../services/call/index.js';
 import { SETTINGS, tryParse } from '../../settings/config/index.js';
 import { change, MODE } from './ring-changes.js';
 
-/** How many rows a node with one free core passes in a second, and how many it moves. */
-const WALKED_PER_SECOND = 200_000;
+/** How many rows a node with one free core passes in a second, and how many it moves: jobs of BullMQ. */
+const WALKED_PER_SECOND = 100_000;
 const MOVED_PER_SECOND = 20_000;
 
 export const prefixesCommand: ServerCommandSpec = {
@@ -16,7 +21,7 @@ export const prefixesCommand: ServerCommandSpec = {
   since: '0.39.0',
   complexity: 'O(1), or O(N) for a CHECK of N keys; after a SET each node walks its keys in the background',
   summary:
-    'Show the slot prefixes, and whether keys still move for them. SET replaces them while every node has all keys, and CHECK only tells how many keys that would move',
+    'Show the slot prefixes, the members that still move keys for them, and those of them whose disks refuse writes. SET replaces them while every node has all keys, and CHECK only tells how many keys that would move',
   syntax: 'KV.PREFIXES [SET prefixes | CHECK prefixes]',
   run(call) {
     const { argv, reply } = call;
@@ -27,15 +32,33 @@ export const prefixesCommand: ServerCommandSpec = {
     if (text === undefined || tryParse(kind, text) instanceof Error)
       return reply.error(`ERR the prefixes must be UTF-8 text: ${kind.allowed}`);
     if (word === 'CHECK') check(call, argv[2]);
-    else change(call, (control, _, done) => control.setPrefixes(argv[2], done));
+    else set(call, argv[2]);
   },
 };
 
 function show({ server, reply }: ServerCall): void {
   const control = server.ring();
   if (control === null) return reply.error(server.formingText());
-  const { isPending, moved } = control.rehashing;
-  reply.value({ prefixes: slotPrefixes(), pending: isPending ? slotPrefixes() : null, moved });
+  const { isPending, members, moved } = control.rehashing;
+  const topology = server.topology()!;
+  const addressOf = (member: number): string => topology.members[member].busAddress;
+  const prefixes = prefixesInForce(server);
+  reply.value({
+    prefixes,
+    pending: isPending ? prefixes : null,
+    moved,
+    members: members.map(addressOf),
+    stalled: members.filter((member) => topology.failingDisks.includes(member)).map(addressOf),
+  });
+}
+
+function set(call: ServerCall, prefixes: string): void {
+  const { server } = call;
+  change(call, (control, _, done) => {
+    if (server.topology()!.clusterLevel >= ClusterLevel.RingPrefixes)
+      server.crossSlot.uses.noteDropped(prefixesInForce(server), prefixes);
+    control.setPrefixes(prefixes, done);
+  });
 }
 
 function check(call: ServerCall, prefixes: string): void {

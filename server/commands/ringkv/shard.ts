@@ -1,5 +1,5 @@
 import { saferReplicas } from '../../../cluster/rebalance/index.js';
-import { modeName, replicasToBe, shardsFor, slotPrefixes } from '../../../cluster/ring/index.js';
+import { modeName, replicasToBe, shardsFor } from '../../../cluster/ring/index.js';
 import type { ReplyFields } from '../../protocol/resp/index.js';
 import {
   findObstacles,
@@ -71,7 +71,7 @@ function check(call: ServerCall, withPlan: boolean): void {
     const { prefixes, objection, refused } = plan;
     answer(null, {
       mode: modeName(server.topology()!),
-      'slot-prefixes': prefixes === slotPrefixes() ? '' : prefixes,
+      'slot-prefixes': prefixes,
       complete: server.crossSlot.uses.isComplete ? 1 : 0,
       ...(withPlan && planFields(server, plan)),
       ...(objection && { objection }),

@@ -45,7 +45,7 @@ export {
   type ServerContext,
   type WholeRequest,
 } from './server-call.js';
-export { findObstacles, planSharding, type ShardPlan } from './shard-plan.js';
+export { findObstacles, planSharding, prefixesInForce, type ShardPlan } from './shard-plan.js';
 export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
 export { type Layout, NEWS_MS, SlotMasters } from './slot-masters.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';

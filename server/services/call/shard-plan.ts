@@ -3,11 +3,11 @@
 import type { Walks } from '../../../cluster/keyspace/index.js';
 import { type Task, wait } from '../../../cluster/long-work.js';
 import type { CrossSlotUse } from '../../../cluster/membership/index.js';
-import { keepsTogether, namedUses } from '../../../cluster/rebalance/index.js';
+import { keepsTogether, namedUses, UNDER_DROPPED_PREFIX } from '../../../cluster/rebalance/index.js';
 import { ClusterLevel, prefixOf, slotOf, slotPrefixes, slotsBy } from '../../../cluster/ring/index.js';
-import { CommandError } from '../../protocol/resp/index.js';
+import { CommandError, toWire } from '../../protocol/resp/index.js';
 import { type FarLink, findRegrouping, type Regrouping, runSurvey } from '../queries/index.js';
-import { patternsOf, prefixesFor } from '../sharding/index.js';
+import { type Crowding, KeyFamilies, patternsOf, prefixesFor } from '../sharding/index.js';
 import { quoted } from './collection-bounds.js';
 import { findStoppedRules, objectionTo } from './links.js';
 import type { ServerCall, ServerContext } from './server-call.js';
@@ -17,13 +17,15 @@ import { walksOf } from './walks.js';
 const RULE_COMMAND = 'a compaction rule';
 /** Matches the names of the uses that reach every slot. */
 const OF_ALL_SLOTS = / (in a script|with a flush)$/;
-/** Below this many keys in one slot, their share says nothing about the data to come. */
-const CROWD_KEYS_MIN = 100;
+/** The most crowds that a sentence names. */
+const NAMED_CROWDS = 3;
 
 const FULL_RECORD =
   'the record of commands with keys of several slots is full, so shards may refuse commands that it does not name';
 const SPLITS_TRANSACTIONS =
   'shards keep MULTI, MSET and DEL atomic only once all members run release 0.38 or later: upgrade them';
+const AVOID_CROWDS =
+  '--force accepts that. To avoid it, give the keys of those commands a common {hash tag}, set any other prefixes with ringkv prefixes, and add --force --keep-prefixes';
 const UPGRADE_FOR_PREFIXES = 'a slot prefix helps once all members run release 0.39 or later';
 
 export interface ShardPlan {
@@ -34,11 +36,22 @@ export interface ShardPlan {
   readonly refused: readonly CrossSlotUse[];
   /** Why the indexes or the compaction rules forbid shards with the prefixes in force, or null. */
   readonly objection: string | null;
-  /** The whole list of prefixes for the cluster with shards. */
+  /** The whole list of prefixes for the cluster with shards, or '' if the one in force stays. */
   readonly prefixes: string;
   /** What would break even with those prefixes, a sentence for each. */
   readonly obstacles: readonly string[];
   readonly warnings: readonly string[];
+}
+
+/** New prefixes, what they do to the keys, and the rules that would stop even with them. */
+interface Choice extends Regrouping {
+  readonly prefixes: string;
+  readonly rules: readonly FarLink[];
+}
+
+/** The setting follows the ring. `slotPrefixes` differs from it for a config line that is not ASCII. */
+export function prefixesInForce(server: ServerContext): string {
+  return toWire(server.settings.values.slotPrefixes);
 }
 
 /** `done` gets the plan for an unsharded cluster, or an error line. */
@@ -64,31 +77,55 @@ function allKeysOf(call: ServerCall): Walks {
 
 function* plan(server: ServerContext, walks: Walks): Task<ShardPlan> {
   const { uses } = server.crossSlot;
-  const inForce = slotPrefixes();
   const maySet = server.topology()!.clusterLevel >= ClusterLevel.RingPrefixes;
-  const rules = yield* stoppedRules(server, walks, inForce);
-  const refused = uses.refused();
-  let prefixes = inForce;
-  let rulesLeft = rules;
-  // A search finds a limited number of rules, so each longer list of prefixes needs another.
-  while (maySet) {
-    refused.push(...newUsesOf(rulesLeft, refused));
-    const longer = prefixesFor(refused, prefixes);
-    if (longer === prefixes) break;
-    prefixes = longer;
-    rulesLeft = yield* stoppedRules(server, walks, prefixes);
-  }
-  const regrouping = prefixes === inForce ? undefined : yield* regroupingBy(server, walks, prefixes);
+  const rules = yield* stoppedRules(server, walks, slotPrefixes());
+  // A prefix that the operator has dropped is not set again.
+  const wanted = uses.refused().filter(({ command }) => command !== UNDER_DROPPED_PREFIX);
+  const choice = maySet ? yield* choose(server, walks, wanted, rules) : undefined;
+  const prefixes = choice?.prefixes ?? slotPrefixes();
+  const { ofQueues, ofOthers } = choice?.families.crowding(wanted) ?? {};
   const obstacles = [
     ...uses.refused(prefixes).map((use) => obstacleOf(use, maySet)),
-    ...generalObstacles(server, rulesLeft),
-    ...partedKeys(regrouping, prefixes),
+    ...generalObstacles(server, choice?.rules ?? rules),
+    ...partedKeys(choice, prefixes),
+    ...(ofOthers === undefined ? [] : [`${crowdsText(ofOthers)}. ${AVOID_CROWDS}`]),
   ];
   const hard = server.ring()!.shardingObjection;
   if (hard !== null) obstacles.unshift(hard);
-  const objection = hard ?? (rules.length === 0 ? null : objectionTo(rules));
-  const helped = maySet ? refused.map((use) => ({ ...use, prefix: helpFor(use, prefixes) })) : refused;
-  return { refused: helped, objection, prefixes, obstacles, warnings: crowding(regrouping, prefixes) };
+  const dropped = uses.refused().filter(({ command }) => command === UNDER_DROPPED_PREFIX);
+  const helped = maySet ? wanted.map((use) => ({ ...use, prefix: helpFor(use, prefixes) })) : wanted;
+  return {
+    refused: [...helped, ...dropped],
+    objection: hard ?? (rules.length === 0 ? null : objectionTo(rules)),
+    prefixes: choice?.prefixes ?? '',
+    obstacles,
+    warnings: ofQueues === undefined ? [] : [crowdsText(ofQueues)],
+  };
+}
+
+/** Chooses prefixes for `uses`, to which it adds those of the rules. Returns nothing if no new one helps. */
+function* choose(
+  server: ServerContext,
+  walks: Walks,
+  uses: CrossSlotUse[],
+  stoppedNow: readonly FarLink[],
+  tooWide: readonly string[] = [],
+): Task<Choice | undefined> {
+  const inForce = prefixesInForce(server);
+  let [prefixes, rules] = [inForce, stoppedNow];
+  // A search finds a limited number of rules, so each longer list of prefixes needs another.
+  for (;;) {
+    uses.push(...newUsesOf(rules, uses));
+    const longer = prefixesFor(uses, prefixes, tooWide);
+    if (longer === prefixes) break;
+    prefixes = longer;
+    rules = yield* stoppedRules(server, walks, prefixes);
+  }
+  if (prefixes === inForce) return undefined;
+  const regrouping = yield* regroupingBy(server, walks, prefixes);
+  const more = regrouping.families.tooWide(uses).filter((prefix) => !tooWide.includes(prefix));
+  if (more.length === 0) return { ...regrouping, prefixes, rules };
+  return yield* choose(server, walks, uses, stoppedNow, [...tooWide, ...more]);
 }
 
 /** Returns the one of `prefixes` that keeps the use's keys in one slot, or ''. */
@@ -112,7 +149,7 @@ function stoppedRules(server: ServerContext, walks: Walks, prefixes: string): Ta
 
 function regroupingBy(server: ServerContext, walks: Walks, prefixes: string): Task<Regrouping> {
   const survey = { walks, databases: server.physicalDatabases(), slotOf: slotsBy(prefixes) };
-  return resultOf((done) => findRegrouping(server.queries.world, survey, done));
+  return resultOf((done) => findRegrouping(server.queries.world, survey, new KeyFamilies(prefixes), done));
 }
 
 function* resultOf<T extends object>(begin: (done: (result: T | string) => void) => void): Task<T> {
@@ -132,6 +169,8 @@ function useOf({ from, to }: FarLink): CrossSlotUse {
 }
 
 function obstacleOf({ command, keys, prefix }: CrossSlotUse, maySet: boolean): string {
+  if (command === UNDER_DROPPED_PREFIX)
+    return `the slot prefix ${quoted(prefix)} was dropped, and the commands whose keys it kept together are not recorded: set it again if a program needs it`;
   if (OF_ALL_SLOTS.test(command)) return `shards refuse ${command}: send that command outside the script`;
   const remedy =
     prefix !== '' && !maySet
@@ -149,12 +188,8 @@ function partedKeys(regrouping: Regrouping | undefined, prefixes: string): strin
   ];
 }
 
-function crowding(regrouping: Regrouping | undefined, prefixes: string): string[] {
-  if (regrouping === undefined) return [];
-  const { keys, sample } = regrouping.largest;
-  if (keys < CROWD_KEYS_MIN || keys <= regrouping.keys / 2) return [];
-  const percent = Math.floor((100 * keys) / regrouping.keys);
-  return [
-    `the keys that begin with ${quoted(prefixOf(sample, prefixes))} are ${percent} % of all keys. They would share one slot, so more nodes would give them no more room or speed`,
-  ];
+function crowdsText({ starts, percent }: Crowding): string {
+  const named = starts.slice(0, NAMED_CROWDS).map((start) => quoted(start));
+  const slots = starts.length === 1 ? 'one slot' : `${starts.length} slots`;
+  return `the keys that begin with ${named.join(', ')}${starts.length > NAMED_CROWDS ? ' and others' : ''} are ${percent} % of all keys. They would share ${slots}, and a slot gains no room or speed from more nodes`;
 }

@@ -1,30 +1,27 @@
 // Finds out what new slot prefixes would do to the keys that exist.
 
 import type { Task } from '../../../cluster/long-work.js';
-import { SLOTS, slotOf } from '../../../cluster/ring/index.js';
+import { slotOf } from '../../../cluster/ring/index.js';
 import { visible } from '../../../storage/values/index.js';
-import { tagIn } from '../sharding/index.js';
+import { type KeyFamilies, tagIn } from '../sharding/index.js';
 import { refresh } from './majority.js';
 import { type KeySurvey, type Page, runSurvey, scanPage } from './survey.js';
 import type { QueryWorld } from './world.js';
 
 export interface Regrouping {
-  /** The number of all keys. */
-  keys: number;
-  /** The most keys that would move into one slot, and one of them. */
-  largest: { keys: number; sample: string };
+  readonly families: KeyFamilies;
   /** A key that would leave the slot of another one, which has the first's whole name as its hash tag. */
   parted?: { key: string; tagged: string };
 }
 
-/** Walks all keys of an unsharded cluster. `done` gets the result, or an error line. */
+/** Adds all keys of an unsharded cluster to `families`. `done` gets the result, or an error line. */
 export function findRegrouping(
   world: QueryWorld,
   survey: KeySurvey,
+  families: KeyFamilies,
   done: (result: Regrouping | string) => void,
 ): void {
-  const result: Regrouping = { keys: 0, largest: { keys: 0, sample: '' } };
-  const arrivals = new Float64Array(SLOTS);
+  const result: Regrouping = { families };
   const moves = (key: string): boolean => survey.slotOf(key) !== slotOf(key);
 
   function* judge(db: number, keys: readonly string[]): Task<void> {
@@ -32,10 +29,8 @@ export function findRegrouping(
     for (const key of keys) {
       const tag = tagIn(key);
       if (tag !== undefined && moves(tag) && slotOf(tag) === slotOf(key)) byMovingTag.set(tag, key);
-      const count = moves(key) ? ++arrivals[survey.slotOf(key)] : 0;
-      if (count > result.largest.keys) result.largest = { keys: count, sample: key };
+      families.add(key, tag === undefined && moves(key));
     }
-    result.keys += keys.length;
     if (result.parted !== undefined) return;
     yield* refresh(world, db, [...byMovingTag.keys()], (key, record) => {
       if (visible(record, world.clock.now(), world.store.writers))

@@ -31,7 +31,10 @@ interface RanStep {
  */
 export class CrossSlotWatch {
   constructor(
-    readonly uses: Pick<CrossSlotUses, 'areKept' | 'hasRoom' | 'isComplete' | 'note' | 'refused'>,
+    readonly uses: Pick<
+      CrossSlotUses,
+      'areKept' | 'hasRoom' | 'isComplete' | 'note' | 'noteDropped' | 'refused'
+    >,
   ) {}
 
   /** Checks a command that is about to run outside a transaction or script. */

@@ -3,5 +3,6 @@
 // that the cluster cannot lose.
 
 export { CrossSlotWatch, keepsToOneSlot } from './cross-slot-watch.js';
+export { type Crowding, KeyFamilies } from './key-families.js';
 export { patternsOf, prefixesFor, tagIn } from './key-patterns.js';
 export { dynamoWarning, rackWarning, warnOfLayout } from './layout-warnings.js';

@@ -32,9 +32,13 @@ export function patternsOf(keys: readonly string[]): Omit<CrossSlotUse, 'command
 
 /**
  * Returns the `slot-prefixes` value `given`, extended by the prefixes that keep these uses in one slot. What
- * `given` keeps together stays so, because no use is recorded for it.
+ * `given` keeps together stays so, because no use is recorded for it. None of `tooWide` is added.
  */
-export function prefixesFor(uses: readonly Pick<CrossSlotUse, 'prefix'>[], given: string): string {
+export function prefixesFor(
+  uses: readonly Pick<CrossSlotUse, 'prefix'>[],
+  given: string,
+  tooWide: readonly string[] = [],
+): string {
   let list = given.split(' ').filter(Boolean);
   const keeps = (patterns: readonly string[], start: string): boolean =>
     keepsTogether(patterns.join(' '), start);
@@ -43,7 +47,8 @@ export function prefixesFor(uses: readonly Pick<CrossSlotUse, 'prefix'>[], given
   const starts = [...new Set(uses.map(({ prefix }) => prefix))].filter(Boolean).sort();
   // A wide prefix comes first, since it may serve the narrower ones too.
   for (const start of starts.sort((a, b) => depth(a) - depth(b))) {
-    const longer = [forSiblings(start), start].flatMap((added) => [
+    const choices = tooWide.includes(forSiblings(start)) ? [start] : [forSiblings(start), start];
+    const longer = choices.flatMap((added) => [
       [...list, added],
       [added, ...list.filter((other) => !keeps([added], other))],
     ]);

@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { OperatorOptions } from './change.js';
 import { leave, remove, rollBack } from './operator.js';
+import { prefixes } from './prefixes.js';
 import { shard } from './shard.js';
 
 /** A reply in RESP2; a text is a status or an error. */
@@ -129,7 +130,7 @@ async function unsharded(plans: Told[][], outcomes: string[], prefixes = ['']): 
     if (command === 'KV.RING') return [...LEFT, 'mode', ...kind];
     if (command === 'KV.PREFIXES' && words.length === 0) {
       const pending = prefixes.length > 1 ? prefixes.pop()! : '$-1';
-      return ['prefixes', prefixes[0], 'pending', pending, 'moved', 0];
+      return ['prefixes', prefixes[0], 'pending', pending, 'moved', 0, 'members', [], 'stalled', []];
     }
     if (command === 'KV.PREFIXES' && words[0] === 'CHECK') return ['keys', 1200, 'seconds', 2];
     if (words[0] === 'CHECK') {
@@ -236,4 +237,19 @@ it('ringkv shard first follows the change of prefixes that an interrupted run ha
   const [port, sent] = await unsharded([[]], ['OK'], ['a:', 'a:', 'a:']);
   await shard(asking(port), {});
   expect([sent, printed]).toEqual([[CUT], expect.stringMatching(/exit 0$/)]);
+});
+
+it('ringkv shard --json prints its plan with the warnings', async () => {
+  const [port] = await unsharded([[...NEEDS_A, 'warnings', ['a crowd']]], ['OK']);
+  await shard({ ...asking(port), json: true }, {});
+  expect(printed).toMatch(/^\{.*"slotPrefixes":"a:".*"warnings":\["a crowd"\].*exit 0$/ms);
+});
+
+it('ringkv prefixes ends, and names the member, if a disk stalls the move', async () => {
+  const state = ['prefixes', 'a:', 'pending', 'a:', 'members', ['b:2', 'c:3'], 'stalled', ['c:3']];
+  const port = await node((command) => (command === 'KV.RING' ? LEFT : state));
+  const [began, now] = [performance.now(), performance.now.bind(performance)];
+  vi.spyOn(performance, 'now').mockImplementation(() => began + 50 * (now() - began));
+  await prefixes(asking(port), ['b:']);
+  expect(printed).toMatch(/ringkv: keys cannot move .* on c:3, because the disk refuses writes.*\nexit 1$/);
 });

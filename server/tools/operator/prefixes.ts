@@ -7,12 +7,17 @@ import { fieldsOf } from './ring-view.js';
 
 /** How long a node may show the old prefixes after another node has recorded a change. */
 const NEWS_WAIT_MS = 20_000;
+/** How long the command waits for a disk that refuses writes. */
+const STALL_WAIT_MS = 5000;
 
 /** The reply of KV.PREFIXES. */
 interface PrefixState {
   readonly prefixes: string;
   readonly pending: string | null;
   readonly moved: number;
+  /** The members that still move keys, and those of them whose disks refuse writes. */
+  readonly members: readonly string[];
+  readonly stalled: readonly string[];
 }
 
 /** The reply of KV.PREFIXES CHECK. */
@@ -48,13 +53,15 @@ export function moveText({ keys, seconds }: Move): string {
   return `${moving} in about ${time(Math.max(1, Math.round(seconds)))}, while commands with keys go on; SCAN and backups wait`;
 }
 
-function stateText({ prefixes, pending, moved }: PrefixState): string {
-  const inForce = `slot-prefixes "${prefixes}"`;
-  return pending === null ? inForce : `${inForce}\n${movingText(moved)}`;
+function stateText(state: PrefixState): string {
+  const inForce = `slot-prefixes "${state.prefixes}"`;
+  return state.pending === null ? inForce : `${inForce}\n${movingText(state)}`;
 }
 
-function movingText(moved: number): string {
-  return `keys are moving to their new slots: one node has moved ${moved.toLocaleString('en')} rows`;
+function movingText({ members, stalled }: PrefixState): string {
+  return stalled.length === 0
+    ? `keys are moving to their new slots on ${members.join(', ')}`
+    : `keys cannot move to their new slots on ${stalled.join(', ')}, because the disk refuses writes`;
 }
 
 /** The new list replaces the old one, which an operator who wants to add a prefix may not expect. */
@@ -89,6 +96,8 @@ export class PrefixChanger {
       prefixes: String(fields.get('prefixes')),
       pending: fields.get('pending') as string | null,
       moved: Number(fields.get('moved')),
+      members: fields.get('members') as readonly string[],
+      stalled: fields.get('stalled') as readonly string[],
     };
   }
 
@@ -104,12 +113,19 @@ export class PrefixChanger {
   /** Shows the progress until no change is under way, and `wanted` is in force if it is given. */
   async untilMoved(wanted?: string): Promise<void> {
     const progress = new ProgressLine(process.stdout);
+    let unstalledMs = performance.now();
     for (let deadline = performance.now() + NEWS_WAIT_MS; ; await pause(LOOK_EVERY_MS / 5)) {
-      const { prefixes, pending, moved } = await this.state();
+      const state = await this.state();
+      const { prefixes, pending, stalled } = state;
+      if (stalled.length === 0) unstalledMs = performance.now();
+      else if (performance.now() > unstalledMs + STALL_WAIT_MS)
+        throw new Error(
+          `${movingText(state)}. The cluster has slot-prefixes "${prefixes}", and the move goes on once that disk is mended`,
+        );
       if (pending === null && prefixes === (wanted ?? prefixes)) break;
       if (pending !== null) {
         deadline = performance.now() + NEWS_WAIT_MS;
-        if (!this.options.json) progress.show(movingText(moved));
+        if (!this.options.json) progress.show(movingText(state));
       } else if (performance.now() > deadline)
         throw new Error(`the change did not take effect: the cluster has slot-prefixes "${prefixes}"`);
     }

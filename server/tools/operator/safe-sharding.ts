@@ -116,7 +116,8 @@ export class SafeSharding {
       say(json ? JSON.stringify(check) : refusalText(check));
       throw new Error(this.outcome());
     }
-    if (!json && (!this.toldPlan || check.slotPrefixes !== '')) say(planText(check, dynamo));
+    if (check.slotPrefixes !== '') say(json ? JSON.stringify(check) : planText(check, dynamo));
+    else if (!json && !this.toldPlan) say(planText(check, dynamo));
     this.toldPlan = true;
   }
 

@@ -35,7 +35,7 @@ export interface ShardCheck {
   readonly saferReplicas?: number;
   /** The reason why the cluster's search indexes or compaction rules prevent sharding now, if they do. */
   readonly objection?: string;
-  /** What would break even with `slotPrefixes`. Without `--force`, each of these stops `ringkv shard`. */
+  /** What would go wrong with `slotPrefixes` too. Without `--force`, each of these stops `ringkv shard`. */
   readonly obstacles: readonly string[];
   readonly warnings: readonly string[];
   /** The number of shards. Versions before 0.39 do not tell it. */

@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { CROSS_SLOT_ROW } from '../../../../cluster/rebalance/index.js';
 import { ClusterLevel } from '../../../../cluster/ring/index.js';
+import { setSlotPrefixes } from '../../../../cluster/ring/slot.js';
 import { jsonRow } from '../../../../storage/records/index.js';
 import { type Command, errorIn } from '../../commands/client-link.js';
 import type { SimNode } from '../../world/sim-node.js';
@@ -256,18 +257,90 @@ describe('KV.SHARD', () => {
     expect(check(world).split('"obstacles"')[1]).toMatch(obstacle);
   });
 
-  it.each([
-    [10, /"warnings",\["the keys that begin with 'app:' are 95 % of all keys/],
-    [300, /"warnings",\[\]/],
-  ])('CHECK judges a prefix of 202 keys beside %i others', (others, warning) => {
+  const fill = (start: string, length: number): Command => [
+    'MSET',
+    ...Array.from({ length }, (_, i) => [`${start}${i}`, 'x']).flat(),
+  ];
+  const move = (from: string, to: string): Command => ['LMOVE', from, to, 'LEFT', 'LEFT'];
+  const MAIL = touch('bull:mail:id', 'bull:mail:meta');
+
+  it.each<[string, Command[], RegExp]>([
+    [
+      'widens no prefix that would gather the sessions too',
+      [fill('app:session:', 30), move('app:queue:wait', 'app:queue:busy')],
+      /"slot-prefixes","app:queue:".*"obstacles",\[\],"warnings",\[\]/,
+    ],
+    [
+      'widens it for an idle queue, and only warns of queues that have most keys',
+      [fill('bull:sms:', 200), ['SET', 'bull:sms:meta', 'x'], fill('bull:mail:', 150), MAIL],
+      /"bull:\*:".*"obstacles",\[\],"warnings",\["the keys that begin with 'bull:sms:', 'bull:mail:' are/,
+    ],
+    [
+      'names an obstacle if a prefix gathers many keys that only share its start',
+      [fill('session:', 200), fill('other:', 100), move('staging', 'scores')],
+      /"obstacles",\["the keys that begin with 's' are 66 % of all keys/,
+    ],
+    [
+      'adds up such crowds',
+      [fill('a:', 100), fill('b:', 100), fill('c:', 300), touch('a:x', 'a:y'), touch('b:x', 'b:y')],
+      /"obstacles",\["[^"]* 40 % of all keys. They would share 2 slots/,
+    ],
+    [
+      'lets a small share of the keys have one slot',
+      [fill('app:', 200), fill('other:', 700), touch('app:a', 'app:b')],
+      /"slot-prefixes","app:".*"obstacles",\[\],"warnings",\[\]/,
+    ],
+  ])('CHECK %s', (_, commands, plan) => {
     const world = cluster(12, 3, AUTO);
-    const fill = (start: string, length: number): Command => [
-      'MSET',
-      ...Array.from({ length }, (_, i) => [`${start}${i}`, 'x']).flat(),
-    ];
-    send(world, world.nodes[0], fill('app:', 200), fill('other:', others), touch('app:a', 'app:b'));
+    send(world, world.nodes[0], ...commands);
     world.runFor(1000);
-    expect(check(world)).toMatch(warning);
+    expect(check(world)).toMatch(plan);
+  });
+
+  function setPrefixes(world: SimWorld, prefixes: string): void {
+    onTestFinished(() => setSlotPrefixes(''));
+    expect(send(world, world.nodes[1], ['KV.PREFIXES', 'SET', prefixes])).toEqual(['OK']);
+    world.runFor(2000);
+  }
+
+  it('waits for a member whose full disk stalls the move of keys, and KV.PREFIXES names it', () => {
+    const world = cluster(14, 3, AUTO);
+    const [first, , last] = world.nodes;
+    const state = (): unknown[] => (send(world, first, ['KV.PREFIXES'])[0] as unknown[]).slice(-4);
+    send(world, first, fill('q:', 50));
+    // The disk fills once the member has stored the new ring.
+    const { rehash } = last.instance!.assembly.prefixChange['world'];
+    const { begin } = rehash;
+    rehash.begin = (prefixes) => {
+      begin.call(rehash, prefixes);
+      last.disk.full = true;
+    };
+    setPrefixes(world, 'q:');
+    expect(state()).toEqual(['members', [last.address], 'stalled', [last.address]]);
+    expect(errorIn(send(world, first, ['KV.SHARD']))).toMatch(/^TRYAGAIN/);
+    last.disk.full = false;
+    world.runFor(10_000);
+    expect(state()).toEqual(['members', [], 'stalled', []]);
+  });
+
+  it('is needed after a change of the prefixes, even with an empty record', () => {
+    const world = cluster(15, 3, AUTO);
+    setPrefixes(world, 'q:');
+    expect(whyWaits(world, join(world))).toMatch(/prefixes have changed.*run ringkv shard,/);
+    expect(send(world, world.nodes[0], ['KV.SHARD'])).toEqual(['OK']);
+    expect(settles(world)).toBe('sharded');
+  });
+
+  it('is refused after a prefix was dropped, until it is set again', () => {
+    const world = cluster(13, 3, AUTO);
+    setPrefixes(world, 'q:');
+    send(world, world.nodes[0], move('q:a', 'q:b'));
+    setPrefixes(world, 'r:');
+    expect(check(world)).toMatch(/"slot-prefixes","",.*"obstacles",\["the slot prefix 'q:' was dropped/);
+    expect(errorIn(send(world, world.nodes[2], ['KV.SHARD']))).toContain('dropped prefix on q:*');
+    setPrefixes(world, 'r: q:');
+    expect(send(world, world.nodes[2], ['KV.SHARD'])).toEqual(['OK']);
+    expect(settles(world)).toBe('sharded');
   });
 });
 
