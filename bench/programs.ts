@@ -35,6 +35,10 @@ export const BENCHMARKS: Programs = {
   many: ['bench/many/run.ts', 'commands, pipelines and transactions of a million keys'],
   memory: ['bench/memory.ts', 'data beyond the caches, and memory-limit'],
   paged: ['bench/paged/run.ts', 'long strings and large collections within 512 MB, beside Kvrocks'],
+  prefixes: [
+    'bench/across/prefixes.ts',
+    'how long commands wait while slot prefixes change, beside a failover',
+  ],
   quiet: ['bench/work/quiet.ts', 'what 20 requests a second and an idle minute cost, beside three Redis'],
   reads: ['bench/work/reads.ts', 'reads by an ACL user, at the leader and on all nodes, beside Kvrocks'],
   repair: ['bench/repair.ts', 'comparing and repairing a million keys'],
