@@ -10,8 +10,10 @@ import { type RingSystem, ringkv } from '../systems.js';
 const SIZES = [3, 6];
 const DIMENSIONS = 384;
 const LOADED_AT_ONCE = 500;
-/** The clusters take turns of a second. The first rounds only warm them up. */
-const ROUNDS = { warming: 4, measured: 4 };
+/** V8 has compiled a search's way after about 1,500 of them. Slow ones get there by their loops. */
+const WARMING = { runs: 2500, seconds: 15 };
+/** The clusters take turns of a second. */
+const ROUNDS = 5;
 const RECALL_QUERIES = 50;
 const VECTOR = `v VECTOR HNSW 6 TYPE FLOAT32 DIM ${DIMENSIONS} DISTANCE_METRIC L2`;
 const CREATE = `FT.CREATE idx PREFIX 1 doc: SCHEMA title TEXT city TAG owner TAG at NUMERIC SORTABLE ${VECTOR}`;
@@ -104,9 +106,10 @@ async function rowOf(clusters: readonly Cluster[], wordsOf: () => string[]): Pro
   for (const { ask, ring } of clusters) {
     await ask(wordsOf());
     await untilIdle(ring);
+    const endMs = performance.now() + 1000 * WARMING.seconds;
+    for (let i = 0; i < WARMING.runs && performance.now() < endMs; i++) await ask(wordsOf());
   }
-  await inTurn(clusters, ROUNDS.warming, (cluster) => turnOf(cluster, wordsOf));
-  const all = await inTurn(clusters, ROUNDS.measured, (cluster) => turnOf(cluster, wordsOf));
+  const all = await inTurn(clusters, ROUNDS, (cluster) => turnOf(cluster, wordsOf));
   const perQuery = (turns: readonly Turn[], figureOf: (turn: Turn) => number): number =>
     sum(turns.map(figureOf)) / 1000 / sum(turns.map(({ runs }) => runs));
   const times = all.map((turns) => {
