@@ -8,7 +8,7 @@ esac
 case $1 in
   '' | -* | *.conf | */redis-server | */valkey-server | \
     server | replace | cluster | check | force-new-cluster | health | status | ring | leave | remove | weight | \
-    replicas | rollback | shard | unshard | backup | export | import | switch | restore | plan | help)
+    replicas | rollback | prefixes | shard | unshard | backup | export | import | switch | restore | plan | help)
     exec ringkv "$@" ;;
 esac
 exec "$@"
