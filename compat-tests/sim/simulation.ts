@@ -16,7 +16,7 @@ import { ReplicaWorkload } from './commands/replica-workload.js';
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
-import { useShortRehashSteps } from './prefixes/prefix-plan.js';
+import { useShortRehashSteps } from './prefixes/short-steps.js';
 import { ExpiryWorkload } from './search/expiry-workload.js';
 import { useFreeCache } from './search/free-cache.js';
 import { type SearchPlan, SearchWorkload } from './search/search-workload.js';

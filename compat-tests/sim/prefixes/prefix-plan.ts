@@ -1,4 +1,3 @@
-import { REHASH_STEP } from '../../../storage/indexes/rehash.js';
 import { prefixesChange } from '../faults/prefix-faults.js';
 import type { Plan } from '../simulation.js';
 
@@ -14,11 +13,4 @@ export function withNewPrefixes(plan: Plan): Plan {
     hasShortRehashSteps: true,
     troubles: { ...troubles, faults: [...troubles.faults, ...changes], first: prefixesChange.name },
   };
-}
-
-/** Makes a rehash of a few keys take many steps, between which faults strike. Returns what undoes that. */
-export function useShortRehashSteps(): () => void {
-  const usual = { ...REHASH_STEP };
-  Object.assign(REHASH_STEP, { rows: 3, moves: 1 });
-  return () => void Object.assign(REHASH_STEP, usual);
 }

@@ -3,7 +3,8 @@ import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { listingPlan } from '../walks/listing-plan.js';
 import type { Scene } from '../walks/scenes.js';
 import type { SimNode } from '../world/sim-node.js';
-import { useShortRehashSteps, withNewPrefixes } from './prefix-plan.js';
+import { withNewPrefixes } from './prefix-plan.js';
+import { useShortRehashSteps } from './short-steps.js';
 
 const JOBS = Array.from({ length: 200 }, (_, i) => `uj:${i}`);
 /** Puts all jobs into slot 0, so that they move behind any walk that goes slot by slot. */

@@ -1,10 +1,15 @@
 import { type DataKey, dataKey } from '../key-layout.js';
-import type { RecordEntry } from '../record-cache.js';
 
 /** Gives the slot of a key. */
 export type SlotRule = (key: string) => number;
 
 type Values = readonly (Buffer | undefined)[];
+
+/** An entry of the record cache. Its record is undefined until it is loaded. */
+interface Sought extends DataKey {
+  slot: number;
+  readonly record: unknown;
+}
 
 /** The rows to read for some entries. `pick` takes their values, and returns one for each entry. */
 interface Lookup {
@@ -38,7 +43,7 @@ export class RowSlots {
   }
 
   /** Plans a read of entries that are not loaded. `pick` gives each entry the slot in which it was found. */
-  lookUp(entries: readonly RecordEntry[]): Lookup {
+  lookUp(entries: readonly Sought[]): Lookup {
     if (!this.isRehashing) return { rows: entries.map(rowKeyOf), pick: (values) => values };
     const slots = entries.map(({ key }) => slotsBy(this.rules, key));
     const rows = entries.flatMap(({ db, hash, key }, i) =>
