@@ -223,17 +223,22 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failu
       'a write whose proposal may be chosen is not called "not applied"',
     );
   }
-  const needsMore =
-    failure === null && replay === undefined && operation.wrote && operation.neededInRegister > 0;
-  if (needsMore) confirm(operation, entries);
+  // The reply log does not record how many replicas have an earlier attempt's write. A command's keys hold
+  // that write or a later one, so their records are confirmed in its place.
+  const isConfirmable = operation.isWrite && operation.request.isCommand === true && replay !== NOT_KEPT;
+  const hasWritten = replay === undefined ? operation.wrote : isConfirmable && entries.length > 0;
+  const needsMore = failure === null && hasWritten && operation.neededInRegister > 0;
+  if (needsMore) {
+    operation.storedAnswer = replay;
+    confirm(operation, entries);
+  }
   for (const entry of entries) store.unpin(entry);
   if (needsMore) return;
   // Only the sender may fall back to a plain write. If this node did so and then died, the sender would send
   // the step again.
   if (failure !== null && operation.isWrite && canRunPlain(task) && failure.isNotApplied)
     return operation.move(failure, NOT_JOINT);
-  // The reply log does not record how many replicas have the earlier attempt's write, so a level above a
-  // majority cannot be confirmed.
+  // The earlier attempt of a script or transaction may have written keys that this one does not name.
   if (failure === null && replay !== undefined && operation.isWrite && operation.neededInRegister > 0)
     return operation.end(NOT_ON_ALL);
   if (failure === null && replay !== undefined)

@@ -310,6 +310,8 @@ export class Operation implements LoadWaiter, ReadOwner {
    * is null until the operation writes, and while its writes go only through a register.
    */
   shipment: Carrier | null = null;
+  /** The reply of an earlier attempt, which is given once enough replicas have confirmed its keys. */
+  storedAnswer: string | undefined = undefined;
   /**
    * The queue that keeps the sender's writes to a slot in order; cleared once the operation runs or fails.
    * `place` is the operation's position in that queue, or null if it is not queued.
@@ -480,6 +482,7 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   /** Ends the operation and reports the outcome to its request. Null means success. */
   end(failure: Failure | null): void {
+    if (failure === null && this.storedAnswer !== undefined) return this.replay(this.storedAnswer);
     const { step, outgrowsStep } = this.request;
     this.leave(outgrowsStep);
     this.request.finish(failure);

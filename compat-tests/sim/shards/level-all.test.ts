@@ -4,6 +4,7 @@ import { ClientLink } from '../commands/client-link.js';
 import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { grow } from '../growth/cut-scenes.js';
+import { ThreeNodes } from '../unsharded/three-nodes.js';
 import { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { LAST, Shards, topologyOf } from './scenes.js';
@@ -62,4 +63,17 @@ it('a script at level ALL waits for a replica that was added while it ran', () =
   for (const { address } of before) world.network.lag(address, added.address, 100);
   world.runUntil(() => atReply !== undefined, 60_000);
   expect(atReply).toEqual({ replied: 600, isOnAdded: true });
+});
+
+it('a command at level ALL that is sent again gets its reply once all replicas have it', () => {
+  const { world, first, second, third } = new ThreeNodes(1);
+  world.network.lag(first.address, second.address, 300);
+  let atReply: unknown[] | undefined;
+  new ClientLink(third, 'ALL').send([['INCR', 'k']], ([reply]) => {
+    atReply = [reply, second.instance!.store.peek(COMMANDS_DB, 'k')?.record != null];
+  });
+  world.runFor(20);
+  world.network.reset(first.address, third.address);
+  world.runUntil(() => atReply !== undefined);
+  expect(atReply).toEqual([1, true]);
 });
