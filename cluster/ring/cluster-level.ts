@@ -47,6 +47,8 @@ export const ClusterLevel = {
   SearchShares: 29,
   /** From this level, the ring may have slot prefixes (`RingState.prefixes`). */
   RingPrefixes: 29,
+  /** From this level, a long string may be a rope (`storage/values/long-strings/rope.ts`). */
+  Ropes: 30,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inChunks } from '../../storage/records/large-records.js';
-import { CHUNKS } from '../../storage/values/chunked-string.js';
 import { swept } from '../../storage/values/collections/collection-merge.js';
 import { chunksOf } from '../../storage/values/collections/collection-version.js';
 import { hlcFromMs } from '../../storage/values/hlc-time.js';
+import { CHUNKS } from '../../storage/values/long-strings/chunked-string.js';
 import {
   decodeRecord,
   encodedBytes,

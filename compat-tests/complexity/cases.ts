@@ -128,7 +128,11 @@ export const FLAT: readonly string[] = lines(`
 
   JSON.SET @doc $.n 1 NX | JSON.MGET @doc $.n | JSON.GET @doc {,INDENT a NEWLINE b SPACE c} $.n
   JSON.ARRINDEX @doc $.a 1 | {JSON.TYPE,JSON.OBJLEN,JSON.OBJKEYS,JSON.RESP,JSON.DEBUG MEMORY} @doc $.o
-  JSON.STRLEN @doc $.s | JSON.ARRLEN @doc $.all
+  JSON.STRLEN @doc $.s | JSON.ARRLEN @doc $.all | EXPIRE @doc 90000; JSON.TOGGLE @doc $.b; PERSIST @doc
+  JSON.SET @doc $.n $NEXT {,XX,FPHA FP32} | {JSON.MSET,JSON.MERGE} @doc $.n $NEXT
+  JSON.SET @doc $.x 1; {JSON.DEL,JSON.FORGET,JSON.CLEAR} @doc $.x | JSON.STRAPPEND @doc $.s "a"
+  {JSON.NUMINCRBY,JSON.NUMMULTBY,JSON.NUMPOWBY} @doc $.n 1 | JSON.TOGGLE @doc $.b | JSON.ARRAPPEND @doc $.a 1
+  JSON.ARRINSERT @doc $.a 0 1 | JSON.ARRPOP @doc $.a | JSON.ARRTRIM @doc $.a 0 0
   {BF.ADD,BF.MADD,BF.EXISTS,BF.MEXISTS} @filter $NEW | {BF.CARD,BF.DEBUG} @filter
   BF.INSERT @filter {NOCREATE,CAPACITY 9 ERROR 0.1 EXPANSION 2,NONSCALING} ITEMS $NEW
   BF.INFO @filter {,CAPACITY,SIZE,FILTERS,ITEMS,EXPANSION} | BF.RESERVE ~out 0.01 $CAPACITY {EXPANSION 2,NONSCALING}
@@ -223,16 +227,13 @@ export const LINEAR: readonly string[] = lines(`
 export const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'the value': lines(each('SELECT 1; DEL =KEY; SELECT 0; MOVE !KEY 1', ['long', 'hash'])),
   'the value, if it is a stream, or a string or JSON document of up to 512 KB; in Dynamo mode, every collection too':
-    lines('RENAME @whole ~out | RENAMENX !doc ~out | RENAME @tasks ~out; RENAME ~out @tasks'),
+    lines('{RENAME,RENAMENX} !whole ~out | RENAME @tasks ~out; RENAME ~out @tasks'),
   'a string or JSON document of up to 512 KB, but only in the first calls after the value was set': lines(`
       APPEND @whole a | SETRANGE @whole 9 a | SETBIT @whole 0 1 | BITFIELD @whole SET u8 0 1
-      {EXPIRE,PEXPIRE,EXPIREAT,PEXPIREAT} @whole 4000000000000 | EXPIRE @doc 90000
-      EXPIRE @doc 90000; JSON.TOGGLE @doc $.b; PERSIST @doc`),
-  'the JSON document, however small the change': lines(`
-    JSON.SET @doc $.n $NEXT {,XX,FPHA FP32} | {JSON.MSET,JSON.MERGE} @doc $.n $NEXT
-    JSON.SET @doc $.x 1; {JSON.DEL,JSON.FORGET,JSON.CLEAR} @doc $.x | JSON.STRAPPEND @doc $.s "a"
-    {JSON.NUMINCRBY,JSON.NUMMULTBY,JSON.NUMPOWBY} @doc $.n 1 | JSON.TOGGLE @doc $.b | JSON.ARRAPPEND @doc $.a 1
-    JSON.ARRINSERT @doc $.a 0 1 | JSON.ARRPOP @doc $.a | JSON.ARRTRIM @doc $.a 0 0`),
+      {EXPIRE,PEXPIRE,EXPIREAT,PEXPIREAT} @whole 4000000000000
+      EXPIRE !whole 90000; PERSIST !whole`),
+  'the children of each array and object on the path, as for every edit of a JSON document': lines(`
+    JSON.SET @doc $.all[0] $NEXT | JSON.ARRAPPEND @doc $.all 1`),
   'the value of the field whose expiry changes': lines(`
     HPERSIST @wide FIELDS 1 body; {HEXPIRE,HPEXPIRE,HEXPIREAT} @wide 4000000000 FIELDS 1 body
     HPERSIST @wide FIELDS 1 body; HPEXPIREAT @wide 4000000000000 FIELDS 1 body

@@ -1,4 +1,4 @@
-import { patchedText } from '../../storage/values/chunked-string.js';
+import { patchedText } from '../../storage/values/long-strings/chunked-string.js';
 import { STRING, TOMBSTONE } from '../../storage/values/record.js';
 import { writeTexts } from '../execution/exec/held-value.js';
 import { ReplyWriter, type RespVersion } from '../protocol/resp/reply.js';
@@ -71,6 +71,7 @@ export class TestBench {
       readKind: onlyStrings,
       writeKind: onlyStrings,
       patchKind: onlyStrings,
+      spliceKind: onlyStrings,
       readElements: onlyStrings,
       writeElements: onlyStrings,
       reach: onlyStrings,

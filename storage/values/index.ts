@@ -16,7 +16,6 @@ export { checksum, crc32 } from './bytes/checksum.js';
 export { nativeCrc } from './bytes/native-crc.js';
 export { Slices } from './bytes/slices.js';
 export { checksumOfText, textBuffer } from './bytes/text-buffer.js';
-export { CHUNKS, ChunkedString, longestWhole, patchedText, type RangeWrite } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export { Best } from './collections/best.js';
 export {
@@ -174,13 +173,22 @@ export {
 } from './context.js';
 export { addShare, baseAt, type Counter, counterText, encodeCounter, nothingAt } from './counter.js';
 export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
-export type { NamedElement } from './element-string.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
 export { freeMemory } from './free-memory.js';
 export { hlcFromMs, hlcToMs, isSlew, type Slew, TimeScale } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
 export { defineKind, hasElements, type Kind, type KindIndex, kindOf, SMALL_CHUNKS } from './kinds.js';
-export { NamedElements } from './named-elements.js';
+export {
+  CHUNKS,
+  ChunkedString,
+  longestWhole,
+  patchedText,
+  type RangeWrite,
+} from './long-strings/chunked-string.js';
+export type { NamedElement } from './long-strings/element-string.js';
+export { NamedElements } from './long-strings/named-elements.js';
+export type { Splice } from './long-strings/rope.js';
+export { inChunks, splicedString, splicedText, textInChunks } from './long-strings/string-forms.js';
 export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
 export { PageReader, PageWriter } from './pages/page-bytes.js';
 export {
@@ -252,7 +260,6 @@ export {
   withStamps,
   writeStamps,
 } from './stamps.js';
-export { textInChunks } from './string-forms.js';
 export {
   copyOf,
   joinLazily,

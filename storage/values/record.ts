@@ -1,11 +1,12 @@
 import { isHeadLayout } from './body-head.js';
 import { checksum } from './bytes/checksum.js';
 import { isLayout } from './collections/collection.js';
-import { bytesOf, decodeChunks, LargeVersion } from './collections/collection-version.js';
+import { bytesOf, chunksOf, decodeChunks, LargeVersion } from './collections/collection-version.js';
 import { highestOf, hlcIn, placeIn } from './context.js';
 import { counterText } from './counter.js';
 import type { KeyRecord, Version } from './key-record.js';
 import { kindOf } from './kinds.js';
+import { ROPE_FOLDER_FORMAT, Rope } from './long-strings/rope.js';
 import { hasOneWriter, SingleRecord } from './single-record.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from './stamps.js';
 import {
@@ -297,10 +298,13 @@ export function hasKind(record: KeyRecord): boolean {
     : record.siblings.some(({ type }) => isKind(type));
 }
 
-/** The format that a data folder needs for the kinds of the record's versions, or 0 if they have none. */
+/** The format that a data folder needs for the kinds and forms of the record's versions, or else 0. */
 export function folderFormatOf(record: KeyRecord): number {
   if (record instanceof SingleRecord) return kindOf(record.type)?.folderFormat ?? 0;
   let format = 0;
-  for (const { type } of record.siblings) format = Math.max(format, kindOf(type)?.folderFormat ?? 0);
+  for (const version of record.siblings) {
+    const ofForm = chunksOf(version) instanceof Rope ? ROPE_FOLDER_FORMAT : 0;
+    format = Math.max(format, ofForm, kindOf(version.type)?.folderFormat ?? 0);
+  }
   return format;
 }

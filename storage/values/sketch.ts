@@ -1,5 +1,5 @@
-import { CHUNKS } from './chunked-string.js';
 import { LargeVersion } from './collections/collection-version.js';
+import { CHUNKS } from './long-strings/chunked-string.js';
 import { type Cursor, type Run, raiseSparse, runsOf, zeroRuns } from './sketch-runs.js';
 import { isText, STRING, type VersionType } from './version-type.js';
 

@@ -9,8 +9,8 @@ import { CommandRun } from '../../../server/execution/exec/command-run.js';
 import { KeyAccess } from '../../../server/execution/exec/key-access.js';
 import { Forwarded, ForwardedRead } from '../../../server/execution/exec/router.js';
 import { Bodies } from '../../../storage/records/bodies.js';
-import { ChunkedString } from '../../../storage/values/chunked-string.js';
 import { Survivors } from '../../../storage/values/collections/survivors.js';
+import { ChunkedString } from '../../../storage/values/long-strings/chunked-string.js';
 import { inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
 import {
   longPartsOfOutsider,

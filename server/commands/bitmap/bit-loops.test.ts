@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ChunkedString } from '../../../storage/values/chunked-string.js';
+import { ChunkedString } from '../../../storage/values/long-strings/chunked-string.js';
 import { combined, countBits, firstBit, OPERATIONS } from './bit-loops.js';
 
 /** Offsets around the ends of words, blocks, chunks and windows. */

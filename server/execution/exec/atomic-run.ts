@@ -9,6 +9,7 @@ import type { ClientState, QueuedCommand, ScriptReport } from '../../services/cl
 import type { Query } from '../../services/queries/index.js';
 import type { Answers, Draws, OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
+import { haveDatabases } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
 import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
@@ -16,7 +17,6 @@ import type { CommandRun } from './command-run.js';
 import { runWalk } from './enclosed-reads.js';
 import type { ExecHost } from './exec-host.js';
 import { erases, expectFlushStep, isSwap, runFlush, SWAP_IN_CLUSTER, swapped } from './flush.js';
-import { haveDatabases } from './key-access.js';
 import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
 import type { ReadAhead } from './scripts/read-ahead.js';

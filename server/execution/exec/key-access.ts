@@ -4,7 +4,7 @@ import {
   type Operation,
   RequestKeys,
 } from '../../../cluster/replication/index.js';
-import { slotOf } from '../../../cluster/ring/index.js';
+import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
 import {
   type Addition,
   begun,
@@ -23,13 +23,14 @@ import {
 import { PIECES } from '../../../storage/records/index.js';
 import {
   CHUNKS,
-  ChunkedString,
+  type ChunkedString,
   type CollectionType,
   type Context,
   chunksOf,
   collectionOf,
   type ElementMap,
   hasElements,
+  inChunks,
   isCollection,
   isKind,
   isWorthChunking,
@@ -43,8 +44,10 @@ import {
   type RangeWrite,
   SingleRecord,
   SORTED_SET,
+  type Splice,
   STREAM,
   STRING,
+  splicedString,
   type TextType,
   TOMBSTONE,
   textOf,
@@ -317,10 +320,10 @@ export abstract class KeyAccess {
 
   patchKind(key: string, type: TextType, patches: readonly RangeWrite[], length: number): void {
     const value = this.readKind(key, type);
-    const oldLength = textIn(value).length;
-    let padding = length - oldLength;
+    const old = textIn(value);
+    let padding = length - old.length;
     for (const patch of patches) padding -= patch[1].length;
-    const isLong = Math.max(length, oldLength) > longestWhole(type) || padding > CHUNKS.abovePadding;
+    const isLong = Math.max(length, old.length) > longestWhole(type) || padding > CHUNKS.abovePadding;
     if (value?.chunks === undefined && !isLong && !(value !== undefined && isWorthChunking(value))) {
       if (padding > 0) this.whole.workingSet.pad(padding);
       const text = patchedText(value?.payload ?? '', patches, length);
@@ -329,13 +332,20 @@ export abstract class KeyAccess {
     this.whole.workingSet.unite(key, value?.chunks);
     if (this.isInner || patches.length > FEW_EDITS)
       this.whole.workingSet.patch(this.db, key, patches, value?.chunks?.length ?? length);
-    const patched = (dot: NewDot): ChunkedString => inChunks(value, type, dot).patched(patches, length, dot);
+    const patched = (dot: NewDot): ChunkedString => inChunks(old, type, dot).patched(patches, length, dot);
     this.writeText(this.placeOf(key), type, patched, KEEP_EXPIRY, value);
   }
 
+  spliceKind(key: string, type: TextType, splice: Splice): void {
+    const value = this.readKind(key, type);
+    const mayBeRope = this.server.topology()!.clusterLevel >= ClusterLevel.Ropes;
+    const text = splicedString(textIn(value), type, splice, mayBeRope);
+    this.writeText(this.placeOf(key), type, text, KEEP_EXPIRY, value);
+  }
+
   stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
-    const [value, length] = [this.read(name, HIDDEN_DB), piece[0] + piece[1].length];
-    const patched: NewText = (dot) => inChunks(value, STRING, dot).patched([piece], length, dot);
+    const [old, length] = [textIn(this.read(name, HIDDEN_DB)), piece[0] + piece[1].length];
+    const patched: NewText = (dot) => inChunks(old, STRING, dot).patched([piece], length, dot);
     this.writeKind(name, STRING, patched, expireAt, HIDDEN_DB);
   }
 
@@ -518,22 +528,10 @@ export abstract class KeyAccess {
   }
 }
 
-function inChunks(value: Value | undefined, type: TextType, dot: NewDot): ChunkedString {
-  return value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot, type);
-}
-
 function isLongToStore(elements: number, bytes: number): boolean {
   return elements > PIECES.storedAtOnce || bytes > PIECES.storedBytes;
 }
 
 function* textsOf(elements: ElementMap): Iterable<NewElement> {
   for (const [name, one] of elements) yield [name, textOf(one)!, one.expireAt];
-}
-
-/**
- * Whether the command has keys, and all their databases exist. If not, the caller runs the handler without
- * keys, so that it reports the bad argument.
- */
-export function haveDatabases(refs: readonly KeyRef[], physical: readonly number[]): boolean {
-  return refs.length > 0 && refs.every(({ db }) => physical[db] !== undefined);
 }

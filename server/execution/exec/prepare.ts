@@ -3,9 +3,9 @@
 
 import { DEFAULT, hasTransactions, ONE } from '../../../cluster/ring/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
+import { haveDatabases } from '../../services/table/index.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
-import { haveDatabases } from './key-access.js';
 import { isLongSet } from './pieces/long-set.js';
 import { becomesStep, goesToFallbacks, promoteIfJoint, promoteInSlot } from './promotion.js';
 import type { Routable } from './routable.js';

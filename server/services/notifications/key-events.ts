@@ -18,6 +18,7 @@ const WRITES: Readonly<Record<string, number>> = {
   write: 2,
   writeKind: 3,
   patchKind: -1,
+  spliceKind: -1,
   writeElements: -1,
   increment: 1,
   edit: -1,

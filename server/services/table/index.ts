@@ -43,6 +43,7 @@ export {
   type Edit,
   type Forecast,
   type Handler,
+  haveDatabases,
   KEEP_EXPIRY,
   type KeyPositions,
   type KeyRef,

@@ -12,6 +12,7 @@ import type {
   LargeElements,
   NamedElements,
   RangeWrite,
+  Splice,
   Version,
   VersionType,
 } from '../../../storage/values/index.js';
@@ -90,6 +91,14 @@ export interface KeyRef {
   readonly key: string;
 }
 
+/**
+ * Whether the command has keys, and all their databases exist. If not, the caller runs the handler without
+ * keys, so that it reports the bad argument.
+ */
+export function haveDatabases(refs: readonly KeyRef[], physical: readonly number[]): boolean {
+  return refs.length > 0 && refs.every(({ db }) => physical[db] !== undefined);
+}
+
 /** A key's value as a client sees it: the visible version, which has not expired at `call.expiredUpTo`. */
 export interface Value {
   readonly type: VersionType;
@@ -151,6 +160,8 @@ export interface Call {
   writeKind(key: string, kind: Kind, payload: string, expireAt: number, db?: number): void;
   /** Like `patch`, for a string of this kind. It is refused like `writeKind`. */
   patchKind(key: string, kind: Kind, patches: readonly RangeWrite[], length: number): void;
+  /** Replaces a range of the key's string of this kind, and keeps its expiry. It is refused like `writeKind`. */
+  spliceKind(key: string, kind: Kind, splice: Splice): void;
   /** Like `readKind`, for a kind of named elements. Each call returns a working copy of its own. */
   readElements(key: string, kind: Kind): NamedElements | undefined;
   /**

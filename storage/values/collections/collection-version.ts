@@ -1,8 +1,8 @@
-import { type ChunkedString, longestWhole } from '../chunked-string.js';
 import type { Context } from '../context.js';
 import type { Stamps, Version } from '../key-record.js';
+import { type ChunkedString, longestWhole } from '../long-strings/chunked-string.js';
+import { stringOfChunks } from '../long-strings/string-forms.js';
 import { LONG_BYTES } from '../spare-buffers.js';
-import { stringOfChunks } from '../string-forms.js';
 import {
   type CollectionType,
   HASH,

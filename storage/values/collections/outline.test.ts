@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
-import { chunkElement } from '../chunked-string.js';
+import { chunkElement } from '../long-strings/chunked-string.js';
 import { WriterTable } from '../writers.js';
 import { LargeElements } from './large-elements.js';
 import { type Follower, Outline } from './outline.js';

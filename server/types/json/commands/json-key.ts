@@ -1,10 +1,12 @@
+import { splicedText } from '../../../../storage/values/index.js';
 import { fail, Refusal } from '../../../protocol/resp/index.js';
 import type { ServerCall } from '../../../services/call/index.js';
-import { KEEP_EXPIRY, textIn, type Value } from '../../../services/table/index.js';
+import { KEEP_EXPIRY, type Text, textIn, type Value } from '../../../services/table/index.js';
 import { COPIES, requestBytes } from '../../../settings/config/index.js';
 import {
   Budget,
   Draft,
+  editedDocument,
   hotDocuments,
   JSON_DOCUMENT,
   type JsonDocument,
@@ -13,6 +15,7 @@ import {
   type Match,
   parseArgument,
   parsePath,
+  SplicedText,
   selectMatches,
   selectValues,
 } from '../documents/index.js';
@@ -31,7 +34,8 @@ export function budgetOf(call: ServerCall, key: string): Budget {
  * must not fail after it has written, so `save` comes last, after the reply.
  */
 export class JsonKey {
-  private newText: string | undefined;
+  private newText: string | SplicedText | undefined;
+  private buildsOnStored = true;
   private parsed: JsonDocument | undefined;
   private argumentBytes = 0;
 
@@ -74,39 +78,51 @@ export class JsonKey {
   /** Takes over a draft's changes. Throws if the document would be too long or too deep. */
   apply(draft: Draft): void {
     if (!draft.isChanged) return;
-    this.parsed = hotDocuments.edit(this.document(), draft.root, this.argumentBytes, this.budget);
-    this.newText = this.restorable(this.parsed.text);
+    const old = this.newText ?? textIn(this.stored);
+    const edited = editedDocument(this.document(), old, draft.root, this.argumentBytes, this.budget);
+    this.expectRestorable(edited.text);
+    // Only the stored text can take a splice.
+    const isStored = typeof this.newText !== 'string';
+    this.newText = isStored ? edited.text : splicedText(old, edited.text.splice);
+    this.parsed = edited.document;
     this.argumentBytes = 0;
-    this.call.countWritten(this.name, this.newText.length * COPIES.value);
+    this.call.countWritten(this.name, edited.text.length * COPIES.value);
   }
 
   replace(canonicalText: string): void {
-    this.newText = this.restorable(canonicalText);
+    this.expectRestorable(canonicalText);
+    this.newText = canonicalText;
     this.parsed = undefined;
   }
 
   /**
-   * Writes the document if it was changed. As in Redis, even a new root keeps the key's expiry. KEEP_EXPIRY
-   * reads a long document's old chunks to share them. That can fail, so only a first write may use it.
+   * A write that builds on a long document reads its old chunks. That can fail, so only a command's first
+   * write may do it. The others call this before any write.
    */
-  save(isFirstWrite = true): void {
-    if (this.newText === undefined) return;
-    const { stored } = this;
-    const keeps = stored !== undefined && (isFirstWrite || stored.chunks === undefined);
-    this.call.writeKind(
-      this.name,
-      JSON_DOCUMENT,
-      this.newText,
-      keeps ? KEEP_EXPIRY : (stored?.expireAt ?? 0),
-    );
+  readWhole(): void {
+    if (this.stored?.chunks === undefined) return;
+    this.buildsOnStored = false;
+    if (this.newText instanceof SplicedText)
+      this.newText = splicedText(this.stored.chunks, this.newText.splice);
+  }
+
+  /** Writes the document if it was changed. As in Redis, even a new root keeps the key's expiry. */
+  save(): void {
+    const { call, name, stored, newText } = this;
+    if (newText === undefined) return;
+    const keeps = stored !== undefined && this.buildsOnStored;
+    if (typeof newText !== 'string') call.spliceKind(name, JSON_DOCUMENT, newText.splice);
+    else call.writeKind(name, JSON_DOCUMENT, newText, keeps ? KEEP_EXPIRY : (stored?.expireAt ?? 0));
+    const written = this.parsed && call.readKind(name, JSON_DOCUMENT);
+    if (written !== undefined) hotDocuments.replace(textIn(stored), textIn(written), this.parsed!);
   }
 
   /**
    * Refuses to let a document grow beyond one command's arguments, since a backup returns it by one RESTORE.
    */
-  private restorable(text: string): string {
+  private expectRestorable({ length }: Text): void {
     const most = Math.floor(requestBytes(this.call.server.settings.values) / COPIES.argument) - RESTORE_BYTES;
-    if (this.name.length + text.length <= most || text.length <= textIn(this.stored).length) return text;
+    if (this.name.length + length <= most || length <= textIn(this.stored).length) return;
     throw new Refusal(
       `ERR memory-limit allows ${most} bytes for a JSON document and its key: use smaller documents`,
     );
@@ -115,11 +131,8 @@ export class JsonKey {
   private document(): JsonDocument {
     if (this.parsed !== undefined) return this.parsed;
     if (!this.exists) fail(JsonErrors.noKey);
-    const text = this.newText ?? this.stored!.chunks ?? this.stored!.payload;
-    this.parsed =
-      typeof text === 'string'
-        ? hotDocuments.open(text, this.budget)
-        : hotDocuments.openLong(text, this.budget);
+    const text = typeof this.newText === 'string' ? this.newText : textIn(this.stored);
+    this.parsed = hotDocuments.open(text, this.budget);
     this.budget.spendOnText(this.parsed.treeBytes);
     return this.parsed;
   }

@@ -83,8 +83,9 @@ function mset(call: ServerCall): void {
     const original = new JsonKey(call, key.name, budget);
     if (!original.exists || original.matches(path).length === 0) return reply.error(outcome);
   }
+  for (const key of keys.values()) if (key.name !== argv[1]) key.readWhole();
   reply.ok();
-  for (const key of keys.values()) key.save(key.name === argv[1]);
+  for (const key of keys.values()) key.save();
 }
 
 export const setCommands: readonly ServerCommandSpec[] = [

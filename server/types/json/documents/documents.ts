@@ -2,15 +2,15 @@
 // dropped transaction or write from another node can make an entry wrong, and nothing is ever invalidated.
 
 import { type ChunkedString, copyOf } from '../../../../storage/values/index.js';
+import type { Text } from '../../../services/table/index.js';
 import { COPIES } from '../../../settings/config/index.js';
 import { canonicalJson } from './canonical.js';
 import { type Budget, expectDocumentBytes } from './limits.js';
-import { spliceOf } from './splice.js';
+import { SplicedText, spliceOf } from './splice.js';
 import { parseStored, treeBytesOf } from './stored-text.js';
 import type { JsonValue } from './value.js';
 
 export interface JsonDocument {
-  readonly text: string;
   readonly root: JsonValue;
   /** It depends only on the text, so a request is refused alike whether its document is cached or not. */
   readonly treeBytes: number;
@@ -18,9 +18,14 @@ export interface JsonDocument {
   readonly sourceBytes: number;
 }
 
+/** A text as its key holds it. */
+type StoredText = string | ChunkedString;
+
 /** An entry is emptied when it leaves the cache, because the chunks that lead to it may live on. */
 interface Entry {
   document: JsonDocument | undefined;
+  /** Undefined for a text in chunks. */
+  readonly text: string | undefined;
 }
 
 /** The size of the cache until a node calls `leftOf`. */
@@ -34,24 +39,43 @@ const SHARE_STEPS = 8;
 /** A document is parsed anew once the texts that its tree may keep alive are this many times its size. */
 const MOST_SOURCES = 4;
 
-function parsed(canonical: string, budget: Budget | undefined): JsonDocument {
-  const treeBytes = treeBytesOf(canonical);
+function parsed(text: string, budget: Budget | undefined): JsonDocument {
+  const treeBytes = treeBytesOf(text);
   budget?.hold(treeBytes);
-  const text = copyOf(canonical);
-  return { text, root: parseStored(text), treeBytes, sourceBytes: text.length };
+  return { root: parseStored(text), treeBytes, sourceBytes: text.length };
 }
 
 /** Parses a command's argument. */
 export function parseArgument(json: string, budget: Budget): JsonValue {
-  return parsed(canonicalJson(json, budget), budget).root;
+  return parsed(copyOf(canonicalJson(json, budget)), budget).root;
 }
 
-function weightOf({ text, treeBytes, sourceBytes }: JsonDocument): number {
-  return text.length + treeBytes + sourceBytes;
+/** Returns the document and the text of an edited tree, whose new values come from `argumentBytes`. */
+export function editedDocument(
+  old: JsonDocument,
+  text: Text,
+  root: JsonValue,
+  argumentBytes: number,
+  budget: Budget,
+): { document: JsonDocument; text: SplicedText } {
+  budget.spendOnText(old.treeBytes);
+  const splice = spliceOf(text, old.root, root, budget);
+  const { start, end, text: added } = splice;
+  expectDocumentBytes(text.length - (end - start) + added.length);
+  const treeBytes = old.treeBytes + treeBytesOf(added) - treeBytesOf(text.slice(start, end));
+  const document = { root, treeBytes, sourceBytes: old.sourceBytes + argumentBytes };
+  return { document, text: SplicedText.of(text, splice) };
+}
+
+function weightOf({ text, document }: Entry): number {
+  return (text?.length ?? 0) + document!.treeBytes + document!.sourceBytes;
 }
 
 export class DocumentCache {
+  /** The least recently used comes first. */
+  private readonly entries = new Set<Entry>();
   private readonly byText = new Map<string, Entry>();
+  /** A tree of chunks never changes, so a hot document needs no read of them. */
   private readonly byChunks = new WeakMap<object, Entry>();
   bytes = 0;
 
@@ -70,57 +94,52 @@ export class DocumentCache {
   }
 
   /** Returns the document of a stored text. The budget counts the tree before it is built. */
-  open(text: string, budget?: Budget): JsonDocument {
-    const cached = this.byText.get(text)?.document;
-    if (cached !== undefined) budget?.hold(cached.treeBytes);
-    return this.keep(cached ?? parsed(text, budget));
-  }
-
-  /** Like `open`, for a long text. Its chunks never change, so a hot document needs no read of them. */
-  openLong(chunks: ChunkedString, budget: Budget): JsonDocument {
-    budget.hold(chunks.length * COPIES.value);
-    const text = this.byChunks.get(chunks.elements)?.document?.text ?? chunks.slice(0, chunks.length);
-    const document = this.open(text, budget);
-    const entry = this.byText.get(document.text);
-    if (entry !== undefined) this.byChunks.set(chunks.elements, entry);
+  open(text: StoredText, budget?: Budget): JsonDocument {
+    if (typeof text !== 'string') budget?.hold(text.length * COPIES.value);
+    const entry = this.entryOf(text);
+    if (entry?.document !== undefined) {
+      budget?.hold(entry.document.treeBytes);
+      this.entries.delete(entry);
+      this.entries.add(entry);
+      return entry.document;
+    }
+    const whole = typeof text === 'string' ? copyOf(text) : text.slice(0, text.length);
+    const document = parsed(whole, budget);
+    this.keep(typeof text === 'string' ? whole : text, document);
     return document;
   }
 
-  /** Returns the document of an edited tree, whose new values come from `argumentBytes` of arguments. */
-  edit(old: JsonDocument, root: JsonValue, argumentBytes: number, budget: Budget): JsonDocument {
-    budget.spendOnText(old.treeBytes);
-    const { start, end, text: added } = spliceOf(old.text, old.root, root, budget);
-    expectDocumentBytes(old.text.length - (end - start) + added.length);
-    const text = [old.text.slice(0, start), added, old.text.slice(end)].join('');
-    const treeBytes = old.treeBytes + treeBytesOf(added) - treeBytesOf(old.text.slice(start, end));
-    const sourceBytes = old.sourceBytes + argumentBytes;
-    this.drop(old.text);
-    const document = { text, root, treeBytes, sourceBytes };
-    return sourceBytes > MOST_SOURCES * treeBytes ? document : this.keep(document);
+  /** Keeps an edited document for the text that was written, in the place of the one for the old text. */
+  replace(old: StoredText, text: StoredText, document: JsonDocument): void {
+    this.drop(this.entryOf(old));
+    if (document.sourceBytes <= MOST_SOURCES * document.treeBytes) this.keep(text, document);
   }
 
-  private keep(document: JsonDocument): JsonDocument {
-    if (weightOf(document) > this.maxBytes) return document;
-    const entry = this.drop(document.text) ?? { document };
-    entry.document = document;
-    this.byText.set(document.text, entry);
-    this.bytes += weightOf(document);
+  private entryOf(text: StoredText): Entry | undefined {
+    return typeof text === 'string' ? this.byText.get(text) : this.byChunks.get(text.elements.tree);
+  }
+
+  private keep(text: StoredText, document: JsonDocument): void {
+    const entry = { document, text: typeof text === 'string' ? text : undefined };
+    if (weightOf(entry) > this.maxBytes) return;
+    this.drop(this.entryOf(text));
+    if (typeof text === 'string') this.byText.set(text, entry);
+    else this.byChunks.set(text.elements.tree, entry);
+    this.entries.add(entry);
+    this.bytes += weightOf(entry);
     this.trim();
-    return document;
   }
 
   private trim(): void {
-    while (this.bytes > this.maxBytes || this.byText.size > MAX_CACHED_DOCUMENTS)
-      this.drop(this.byText.keys().next().value!);
+    while (this.bytes > this.maxBytes || this.entries.size > MAX_CACHED_DOCUMENTS)
+      this.drop(this.entries.values().next().value);
   }
 
-  private drop(text: string): Entry | undefined {
-    const entry = this.byText.get(text);
-    if (entry?.document === undefined) return undefined;
-    this.byText.delete(entry.document.text);
-    this.bytes -= weightOf(entry.document);
+  private drop(entry: Entry | undefined): void {
+    if (entry === undefined || !this.entries.delete(entry)) return;
+    if (entry.text !== undefined) this.byText.delete(entry.text);
+    this.bytes -= weightOf(entry);
     entry.document = undefined;
-    return entry;
   }
 }
 

@@ -3,6 +3,7 @@ import { countShallowCopy, ObjectMembers } from './members.js';
 import type { ChildKey } from './path.js';
 import { childAt, type Match } from './select.js';
 import type { JsonContainer, JsonValue } from './value.js';
+import { WideObject } from './wide-object.js';
 
 /** A tree that is being edited. It copies the containers on the way to each change, and shares all others. */
 export class Draft {
@@ -61,7 +62,7 @@ export class Draft {
     const container = (outer === undefined ? this.root : childAt(outer, key)) as JsonContainer;
     if (this.copies.has(container)) return container;
     countShallowCopy(container, 1, this.budget);
-    const copy = Array.isArray(container) ? container.slice() : new Map(container);
+    const copy = Array.isArray(container) ? container.slice() : WideObject.copyOf(container);
     this.copies.add(copy);
     if (outer === undefined) this.root = copy;
     else setChild(outer, key, copy);

@@ -2,7 +2,7 @@
 
 export { canonicalJson, type FloatType } from './canonical.js';
 export { isSameJson } from './compare.js';
-export { hotDocuments, type JsonDocument, parseArgument } from './documents.js';
+export { editedDocument, hotDocuments, type JsonDocument, parseArgument } from './documents.js';
 export { Draft, outerFirst } from './draft.js';
 export { JSON_DOCUMENT } from './kind.js';
 export { Budget, expectDocumentBytes, MAX_JSON_DEPTH, UNMETERED_BYTES } from './limits.js';
@@ -11,6 +11,7 @@ export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
 export { CHUNK_BYTES, type Layout, Printer, printJson } from './print.js';
 export { prunedText, type Reach, reachOf } from './prune.js';
 export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
+export { SplicedText } from './splice.js';
 export { endOfChild, endOfString, parseStored, treeBytesOf } from './stored-text.js';
 export {
   isContainer,

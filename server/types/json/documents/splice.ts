@@ -1,14 +1,10 @@
+import type { Splice } from '../../../../storage/values/index.js';
+import { type Text, windowOf } from '../../../services/table/index.js';
+import { delimitersAround, hasChildren, lengthsOfChildren, passOnDelimiters } from './delimiters.js';
 import { type Budget, MAX_JSON_DEPTH } from './limits.js';
 import { printJson } from './print.js';
-import { endOfChild, endOfString } from './stored-text.js';
-import { isContainer, type JsonContainer, type JsonValue, sizeOf } from './value.js';
-
-/** The bytes from `start` up to `end` give way to `text`. */
-interface Splice {
-  readonly start: number;
-  readonly end: number;
-  readonly text: string;
-}
+import type { JsonContainer, JsonValue } from './value.js';
+import { WideObject } from './wide-object.js';
 
 interface Children {
   /** Arrays have no names. */
@@ -16,57 +12,101 @@ interface Children {
   readonly values: readonly JsonValue[];
 }
 
-/**
- * Returns the change that turns the canonical `text` of `old` into that of `next`. The trees share what an
- * edit has left alone. Skipping the text of those parts is many times quicker than printing them.
- */
-export function spliceOf(text: string, old: JsonValue, next: JsonValue, budget: Budget): Splice {
-  let start = 0;
-  for (let maxDepth = MAX_JSON_DEPTH; ; maxDepth--) {
-    if (!hasChildren(old) || !hasChildren(next) || Array.isArray(old) !== Array.isArray(next))
-      return { start, end: endOfChild(text, start), text: printJson(next, { budget, maxDepth }) };
-    const [before, after] = [childrenOf(old), childrenOf(next)];
-    const { head, tail } = commonEnds(before, after);
-    const removed = before.values.length - head - tail;
-    const added = after.values.length - head - tail;
-    // Each child lies between two delimiters, which are commas or the container's brackets.
-    const left = delimiterAfter(text, start, head);
-    if (removed === 1 && added === 1 && before.names?.[head] === after.names?.[head]) {
-      start = (before.names === undefined ? left : endOfString(text, left + 1)) + 1;
-      [old, next] = [before.values[head], after.values[head]];
-      continue;
-    }
-    const part = printJson(partOf(after, head, added), { budget, maxDepth });
-    const [open, close] = [head === 0 ? part[0] : ',', tail === 0 ? part[part.length - 1] : ','];
-    const between = added > 0 ? open + part.slice(1, -1) + close : head === 0 ? open : close;
-    return { start: left, end: delimiterAfter(text, left, removed) + 1, text: between };
-  }
+/** From the child `first` on, `removed` children have given way to `added` others. */
+interface Exchange {
+  readonly first: number;
+  readonly removed: number;
+  readonly added: number;
 }
 
-function hasChildren(value: JsonValue): value is JsonContainer {
-  return isContainer(value) && sizeOf(value) > 0;
+/**
+ * Returns the change that turns the canonical `text` of `old` into that of `next`. The trees share what an
+ * edit has left alone, and those parts are not printed.
+ */
+export function spliceOf(
+  text: Text,
+  old: JsonValue,
+  next: JsonValue,
+  budget: Budget,
+  maxDepth: number = MAX_JSON_DEPTH,
+): Splice {
+  if (!hasChildren(old) || !hasChildren(next) || Array.isArray(old) !== Array.isArray(next))
+    return { start: 0, end: text.length, text: printJson(next, { budget, maxDepth }) };
+  const [before, after] = [childrenOf(old), childrenOf(next)];
+  const exchange = exchangeBetween(before, after);
+  const { first, removed, added } = exchange;
+  const [left, right] = delimitersAround(old, text, first, removed);
+  const name = before.names?.[first];
+  if (removed === 1 && added === 1 && name === after.names?.[first]) {
+    const at = left + 1 + (name === undefined ? 0 : printJson(name).length + 1);
+    const child = windowOf(text, at, right - at);
+    const inner = spliceOf(child, before.values[first], after.values[first], budget, maxDepth - 1);
+    passOnDelimiters(old, next, exchange, () => [right - left - 1 + growthOf(inner)]);
+    return { start: at + inner.start, end: at + inner.end, text: inner.text };
+  }
+  const part = printJson(partOf(after, first, added), { budget, maxDepth });
+  passOnDelimiters(old, next, exchange, () => lengthsOfChildren(part, added));
+  const isLast = first + added === after.values.length;
+  const [open, close] = [first === 0 ? part[0] : ',', isLast ? part[part.length - 1] : ','];
+  const between = added > 0 ? open + part.slice(1, -1) + close : first === 0 ? open : close;
+  return { start: left, end: right + 1, text: between };
+}
+
+/** The number of bytes by which a splice lengthens its text. */
+export function growthOf({ start, end, text }: Splice): number {
+  return text.length - (end - start);
+}
+
+/** A text with a splice, which is read only where somebody asks. */
+export class SplicedText implements Text {
+  private constructor(
+    private readonly base: Text,
+    readonly splice: Splice,
+  ) {}
+
+  /** Applies a splice. If the text has one already, the two become one that covers both. */
+  static of(text: Text, splice: Splice): SplicedText {
+    if (!(text instanceof SplicedText)) return new SplicedText(text, splice);
+    const earlier = text.splice;
+    const start = Math.min(earlier.start, splice.start);
+    const end = Math.max(earlier.start + earlier.text.length, splice.end);
+    const both = text.slice(start, splice.start) + splice.text + text.slice(splice.end, end);
+    return new SplicedText(text.base, { start, end: end - growthOf(earlier), text: both });
+  }
+
+  get length(): number {
+    return this.base.length + growthOf(this.splice);
+  }
+
+  slice(start: number, end: number): string {
+    const { base, splice } = this;
+    const growth = growthOf(splice);
+    return (
+      base.slice(start, Math.min(end, splice.start)) +
+      splice.text.slice(Math.max(0, start - splice.start), Math.max(0, end - splice.start)) +
+      base.slice(Math.max(start - growth, splice.end), Math.max(0, end - growth))
+    );
+  }
 }
 
 function childrenOf(container: JsonContainer): Children {
   if (Array.isArray(container)) return { names: undefined, values: container };
+  if (container instanceof WideObject) return { names: container.names, values: container.children };
   return { names: [...container.keys()], values: [...container.values()] };
 }
 
-/** Counts the children at each end that have not changed. */
-function commonEnds(a: Children, b: Children): { head: number; tail: number } {
-  const isKept = (i: number, k: number): boolean =>
-    a.values[i] === b.values[k] && a.names?.[i] === b.names?.[k];
-  const most = Math.min(a.values.length, b.values.length);
-  let head = 0;
-  while (head < most && isKept(head, head)) head++;
-  let tail = 0;
-  while (head + tail < most && isKept(a.values.length - 1 - tail, b.values.length - 1 - tail)) tail++;
-  return { head, tail };
-}
-
-function delimiterAfter(text: string, delimiter: number, children: number): number {
-  for (let i = 0; i < children; i++) delimiter = endOfChild(text, delimiter + 1);
-  return delimiter;
+/** Leaves out the children at each end that have not changed. */
+function exchangeBetween(a: Children, b: Children): Exchange {
+  const [old, young] = [a.values, b.values];
+  const most = Math.min(old.length, young.length);
+  // Arrays, and the copies of a wide object, need no comparison of names at the same place.
+  const haveSameName = (i: number, k: number): boolean =>
+    (a.names === b.names && i === k) || a.names?.[i] === b.names?.[k];
+  let first = 0;
+  while (first < most && old[first] === young[first] && haveSameName(first, first)) first++;
+  let [i, k] = [old.length - 1, young.length - 1];
+  for (; i >= first && k >= first && old[i] === young[k] && haveSameName(i, k); i--) k--;
+  return { first, removed: i + 1 - first, added: k + 1 - first };
 }
 
 function partOf({ names, values }: Children, start: number, count: number): JsonContainer {

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
+import { chunkedVersion, chunksOf } from '../collections/collection-version.js';
+import { CORRUPT, decodeRecord, encodedBytes, encodeRecord, makeRecord } from '../record.js';
+import { WriterTable, writerId } from '../writers.js';
 import { CHUNKS, ChunkedString, patchedText } from './chunked-string.js';
-import { chunkedVersion, chunksOf } from './collections/collection-version.js';
-import { CORRUPT, decodeRecord, encodedBytes, encodeRecord, makeRecord } from './record.js';
-import { WriterTable, writerId } from './writers.js';
 
 const USUAL = { ...CHUNKS };
 const writers = new WriterTable();

@@ -1,10 +1,10 @@
+import { ELEMENT_OVERHEAD, type Element } from '../collections/element.js';
+import { LargeElements } from '../collections/large-elements.js';
+import { lazyComparison } from '../collections/lazy-differences.js';
+import type { Dot } from '../context.js';
+import type { TextType } from '../version-type.js';
 import { CHUNKS, type ChunkedString, chunkElement } from './chunked-string.js';
-import { ELEMENT_OVERHEAD, type Element } from './collections/element.js';
-import { LargeElements } from './collections/large-elements.js';
-import { lazyComparison } from './collections/lazy-differences.js';
-import type { Dot } from './context.js';
 import { ElementString, elementsInText, elementText, type NamedElement } from './element-string.js';
-import type { TextType } from './version-type.js';
 
 /** An element that differs between two versions, with its payload in each version that has it. */
 export interface ElementChange {

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
-import { NODES } from './collections/tree-edit.js';
+import { NODES } from '../collections/tree-edit.js';
+import { STRING } from '../version-type.js';
 import { ElementString, type NamedElement } from './element-string.js';
 import { NamedElements } from './named-elements.js';
-import { STRING } from './version-type.js';
 
 const USUAL = { ...NODES };
 afterEach(() => void Object.assign(NODES, USUAL));

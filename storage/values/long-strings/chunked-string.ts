@@ -1,11 +1,11 @@
-import { textBuffer } from './bytes/text-buffer.js';
-import { type Difference, Element } from './collections/element.js';
-import { LargeElements } from './collections/large-elements.js';
-import { lazyDifferences } from './collections/lazy-differences.js';
-import type { Dot } from './context.js';
-import { hasElements, kindOf } from './kinds.js';
-import { dropBuffer } from './spare-buffers.js';
-import { STRING, type TextType } from './version-type.js';
+import { textBuffer } from '../bytes/text-buffer.js';
+import { type Difference, Element } from '../collections/element.js';
+import { LargeElements } from '../collections/large-elements.js';
+import { lazyDifferences } from '../collections/lazy-differences.js';
+import type { Dot } from '../context.js';
+import { hasElements, kindOf } from '../kinds.js';
+import { dropBuffer } from '../spare-buffers.js';
+import { STRING, type TextType } from '../version-type.js';
 
 /**
  * Size limits for chunked strings, which tests lower. The chunk sizes are part of the disk and wire

@@ -1,11 +1,11 @@
 // The stored form of a kind whose value is a collection of named elements.
 
+import type { Difference } from '../collections/element.js';
+import { LargeElements } from '../collections/large-elements.js';
+import type { Dot } from '../context.js';
+import { copyOf } from '../string-list.js';
+import type { TextType } from '../version-type.js';
 import { ChunkedString, chunkElement } from './chunked-string.js';
-import type { Difference } from './collections/element.js';
-import { LargeElements } from './collections/large-elements.js';
-import type { Dot } from './context.js';
-import { copyOf } from './string-list.js';
-import type { TextType } from './version-type.js';
 
 export interface NamedElement {
   readonly name: string;

@@ -1,0 +1,46 @@
+// Chooses among the forms of a long string: chunks at fixed offsets, a rope, or named elements.
+
+import type { LargeElements } from '../collections/large-elements.js';
+import type { Dot } from '../context.js';
+import { hasElements } from '../kinds.js';
+import type { TextType } from '../version-type.js';
+import { CHUNKS, ChunkedString } from './chunked-string.js';
+import { ElementString } from './element-string.js';
+import { Rope, type Splice } from './rope.js';
+
+export function textInChunks(text: string, dot: Dot, type: TextType): ChunkedString {
+  return hasElements(type) ? ElementString.of(text, dot, type) : ChunkedString.of(text, dot, type);
+}
+
+export function stringOfChunks(chunks: LargeElements, type: TextType): ChunkedString {
+  if (hasElements(type)) return new ElementString(chunks, type);
+  return Rope.isFormOf(chunks) ? new Rope(chunks, type) : new ChunkedString(chunks, type);
+}
+
+/** Returns a string in a form that can be patched. */
+export function inChunks(text: string | ChunkedString, type: TextType, dot: Dot): ChunkedString {
+  return typeof text === 'string' ? ChunkedString.of(text, dot, type) : text;
+}
+
+/** Returns the whole text after a splice. */
+export function splicedText(old: Pick<string, 'length' | 'slice'>, { start, end, text }: Splice): string {
+  return [old.slice(0, start), text, old.slice(end, old.length)].join('');
+}
+
+/**
+ * Returns a string after a splice: whole, or as a function that makes its chunks. A splice that keeps much
+ * writes only the chunks that it touches, once the string has the form for that.
+ */
+export function splicedString(
+  old: string | ChunkedString,
+  type: TextType,
+  splice: Splice,
+  mayBeRope: boolean,
+): string | ((dot: Dot) => ChunkedString) {
+  const { start, end, text } = splice;
+  if (old.length - (end - start) <= CHUNKS.aboveKept) return splicedText(old, splice);
+  if (old instanceof Rope) return (dot) => old.spliced(splice, dot);
+  if (text.length === end - start) return (dot) => inChunks(old, type, dot).patched([[start, text]], 0, dot);
+  const whole = splicedText(old, splice);
+  return mayBeRope ? (dot) => Rope.of(whole, dot, type) : whole;
+}
