@@ -39,6 +39,8 @@ import { unpackFolder } from './packed-folder.test-support.js';
 // The string `dump:<key>` holds the reply that DUMP gave for each.
 // `format-9.json.gz` is that of a single node of 0.35.0, with vector sets of each form. The string
 // `members:<key>` holds what VINFO, VEMB RAW and VGETATTR gave for each.
+// `format-10.json.gz` is that of a single node of 0.40.0, with two JSON documents that are ropes. The string
+// `text:<key>` holds what JSON.GET gave for each.
 
 let dir: string;
 beforeEach(() => {
@@ -238,9 +240,14 @@ function listed({ record }: RecordEntry, writers: WriterTable): unknown {
   return JSON.stringify([quantization, dimensions, inputDimensions, links, rows]);
 }
 
+function stored({ record }: RecordEntry, writers: WriterTable): unknown {
+  return visible(record ?? null, Date.now(), writers)!.payload;
+}
+
 it.each([
   [8, 'dump', dumped, 10],
   [9, 'members', listed, 5],
+  [10, 'text', stored, 2],
 ])('the values in the data folder format-%i still give the same %s', async (format, prefix, show, count) => {
   unpackFolder(`format-${format}`, dir);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });
