@@ -188,7 +188,7 @@ export {
 export type { NamedElement } from './long-strings/element-string.js';
 export { NamedElements } from './long-strings/named-elements.js';
 export type { Splice } from './long-strings/rope.js';
-export { inChunks, splicedString, splicedText, textInChunks } from './long-strings/string-forms.js';
+export { patchable, splicedString, splicedText, textInChunks } from './long-strings/string-forms.js';
 export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
 export { PageReader, PageWriter } from './pages/page-bytes.js';
 export {

@@ -30,7 +30,7 @@ import {
   collectionOf,
   type ElementMap,
   hasElements,
-  inChunks,
+  patchable,
   isCollection,
   isKind,
   isWorthChunking,
@@ -332,7 +332,7 @@ export abstract class KeyAccess {
     this.whole.workingSet.unite(key, value?.chunks);
     if (this.isInner || patches.length > FEW_EDITS)
       this.whole.workingSet.patch(this.db, key, patches, value?.chunks?.length ?? length);
-    const patched = (dot: NewDot): ChunkedString => inChunks(old, type, dot).patched(patches, length, dot);
+    const patched = (dot: NewDot): ChunkedString => patchable(old, type, dot).patched(patches, length, dot);
     this.writeText(this.placeOf(key), type, patched, KEEP_EXPIRY, value);
   }
 
@@ -345,7 +345,7 @@ export abstract class KeyAccess {
 
   stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
     const [old, length] = [textIn(this.read(name, HIDDEN_DB)), piece[0] + piece[1].length];
-    const patched: NewText = (dot) => inChunks(old, STRING, dot).patched([piece], length, dot);
+    const patched: NewText = (dot) => patchable(old, STRING, dot).patched([piece], length, dot);
     this.writeKind(name, STRING, patched, expireAt, HIDDEN_DB);
   }
 

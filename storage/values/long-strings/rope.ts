@@ -45,6 +45,9 @@ interface Place {
 /**
  * A long string whose chunks vary in length, so that an insertion or removal moves no other chunk. Chunks are
  * ordered by positions, which leave gaps. The tree's sums of bytes give their offsets.
+ *
+ * Its chunks do not follow from its text. So a version that is a rope must be that rope on every replica, or
+ * the differences of the next version would not fit.
  */
 export class Rope extends ChunkedString {
   /** The text must have at least `ROPES.leastBytes`. */

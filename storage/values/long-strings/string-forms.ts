@@ -18,7 +18,7 @@ export function stringOfChunks(chunks: LargeElements, type: TextType): ChunkedSt
 }
 
 /** Returns a string in a form that can be patched. */
-export function inChunks(text: string | ChunkedString, type: TextType, dot: Dot): ChunkedString {
+export function patchable(text: string | ChunkedString, type: TextType, dot: Dot): ChunkedString {
   return typeof text === 'string' ? ChunkedString.of(text, dot, type) : text;
 }
 
@@ -40,7 +40,7 @@ export function splicedString(
   const { start, end, text } = splice;
   if (old.length - (end - start) <= CHUNKS.aboveKept) return splicedText(old, splice);
   if (old instanceof Rope) return (dot) => old.spliced(splice, dot);
-  if (text.length === end - start) return (dot) => inChunks(old, type, dot).patched([[start, text]], 0, dot);
+  if (text.length === end - start) return (dot) => patchable(old, type, dot).patched([[start, text]], 0, dot);
   const whole = splicedText(old, splice);
   return mayBeRope ? (dot) => Rope.of(whole, dot, type) : whole;
 }
