@@ -6,8 +6,9 @@ import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { cpuSeconds, inTurn, median, repeatFor } from '../measure.js';
 import { head, row, savePart, say, table, whole } from '../report.js';
 import { ringkv, type System, threeRedis } from '../systems.js';
-import { FILLS, times, type Words } from './data.js';
-import { type Request, ROWS } from './rows.js';
+import { FILLS, type Fill, times, type Words } from './data.js';
+import { type Client, FLOWS, type Flow } from './flows.js';
+import { ROWS } from './rows.js';
 
 const CLIENTS = 20;
 const FILLS_AT_ONCE = 50;
@@ -24,10 +25,11 @@ const options = new Command('npm run bench -- survey')
   .parse()
   .opts<{ only: string; rounds: number; seconds: number; large: number; save?: true }>();
 
-async function send(connection: RespConnection, commands: readonly Words[]): Promise<void> {
+async function send(connection: RespConnection, commands: readonly Words[]): Promise<string> {
   const replies = await connection.pipeline(commands.map((words) => words.map(String)));
   const refused = replies.findIndex((reply) => reply.startsWith('-'));
   if (refused >= 0) throw new Error(`${commands[refused][0]} failed: ${replies[refused]}`);
+  return replies.at(-1)!;
 }
 
 async function fill({ ports }: System, commands: readonly Words[]): Promise<void> {
@@ -41,11 +43,16 @@ async function fill({ ports }: System, commands: readonly Words[]): Promise<void
 }
 
 /** Returns the processor time that all processes of the system take for one request, in µs. */
-async function play({ ports, pids }: System, request: Request): Promise<number> {
-  const clients = await Promise.all(times(CLIENTS, () => RespConnection.open(ports[0])));
+async function play({ ports: [port], pids }: System, { run, tailMs = 0 }: Flow): Promise<number> {
+  const connections = await Promise.all(times(CLIENTS, () => RespConnection.open(port)));
+  const clients = connections.map(
+    (connection, number): Client => ({ number, port, send: (...commands) => send(connection, commands) }),
+  );
   const load = async (seconds: number): Promise<number> => {
-    const counts = clients.map((client) => repeatFor(seconds, () => send(client, [request(options.large)])));
-    return (await Promise.all(counts)).reduce((sum, count) => sum + count);
+    const counts = clients.map((client) => repeatFor(seconds, () => run(client)));
+    const all = (await Promise.all(counts)).reduce((sum, count) => sum + count);
+    await pause(tailMs);
+    return all;
   };
   try {
     await load(WARM_UP_SHARE * options.seconds);
@@ -53,36 +60,41 @@ async function play({ ports, pids }: System, request: Request): Promise<number> 
     const requests = await load(options.seconds);
     return (1e6 * (cpuSeconds(pids) - before)) / requests;
   } finally {
-    for (const client of clients) client.close();
+    for (const connection of connections) connection.close();
   }
 }
 
-async function compare(systems: readonly System[], name: string, request: Request): Promise<string[]> {
-  const [ours, theirs] = await inTurn(systems, options.rounds, (system) => play(system, request));
+async function compare(systems: readonly System[], name: string, flow: Flow): Promise<string[]> {
+  const [ours, theirs] = await inTurn(systems, options.rounds, (system) => play(system, flow));
   const ratio = median(ours.map((micros, round) => micros / theirs[round]));
   return [name, whole(median(ours)), whole(median(theirs)), ratio.toFixed(1)];
 }
 
 const only = new RegExp(options.only, 'i');
-const chosen = Object.entries(ROWS).flatMap(([data, rows]) =>
-  Object.entries(rows).flatMap(([name, request]) => (only.test(name) ? [{ data, name, request }] : [])),
+const fillsByName: Readonly<Record<string, Fill>> = FILLS;
+const lone = Object.entries(ROWS).flatMap(([data, rows]) =>
+  Object.entries(rows).map(([name, request]): [string, Flow] => [
+    name,
+    { fill: fillsByName[data], run: (client) => client.send(request(options.large)) },
+  ]),
 );
+const chosen = [...lone, ...Object.entries(FLOWS)].filter(([name]) => only.test(name));
 if (chosen.length === 0) throw new Error(`no row matches ${options.only}`);
 
 const systems: System[] = [];
 try {
   systems.push(await ringkv(3));
   systems.push(await threeRedis());
-  const fills = Object.entries(FILLS).filter(([name]) => chosen.some(({ data }) => data === name));
-  const commands = fills.flatMap(([, make]): readonly Words[] => make(options.large));
+  const fills = new Set(chosen.map(([, flow]) => flow.fill));
+  const commands = [...fills].flatMap((make): readonly Words[] => make?.(options.large) ?? []);
   for (const system of systems) await fill(system, commands);
   // The disk work that the fill has left must not count for the first row.
   await pause(2000 * options.seconds);
   const heads = ['processor time of a request', ...systems.map(({ name }) => `${name}, µs`), 'times Redis'];
   const rows: string[][] = [];
   say(head(heads));
-  for (const { name, request } of chosen) {
-    rows.push(await compare(systems, name, request));
+  for (const [name, flow] of chosen) {
+    rows.push(await compare(systems, name, flow));
     say(row(rows.at(-1)!));
   }
   const worst = rows.toSorted((a, b) => Number(b.at(-1)) - Number(a.at(-1))).slice(0, SAVED_ROWS);
