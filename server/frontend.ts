@@ -437,7 +437,7 @@ export class Frontend {
       unpause: () => this.pause.lift(),
       drainWrites: (done) => this.listener.drainWrites(done),
       sleep: (untilMs) => this.sleep.until(untilMs, false),
-      execute: (client, argv, at, done) => this.executor.execute(client, argv, at, done),
+      execute: (client, argv, at, done, time) => this.executor.execute(client, argv, at, done, time),
       executeAll: (client, commands, done) => this.executor.executeAll(client, commands, done),
       executeAsStep: (client, argv, done) => this.executor.executeAsStep(client, argv, done),
       formingText: () => this.executor.formingText,

@@ -49,6 +49,8 @@ export const ClusterLevel = {
   RingPrefixes: 29,
   /** From this level, a long string may be a rope (`storage/values/long-strings/rope.ts`). */
   Ropes: 30,
+  /** From this level, a forwarded request names its client, and counts where it runs (`exec/sender.ts`). */
+  Senders: 30,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

@@ -1,6 +1,7 @@
 import { type Level, levelName, parseLevel } from '../../../cluster/ring/index.js';
-import { isError } from '../../protocol/resp/index.js';
+import { isError, type ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { RunTime } from '../../services/client/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 const LEVELS = 'DEFAULT, ONE, TWO, QUORUM, ALL, SERIAL or a number of replicas';
@@ -67,12 +68,16 @@ const at: ServerCommandSpec = {
     const { server } = call;
     const row = server.table.find(inner);
     const startedAt = server.preciseNow();
-    server.execute(call.client, inner, level, (bytes) => {
-      if (row?.arityFits(inner.length)) server.stats.finishedWithin(row, level, startedAt, isError(bytes));
+    const { client } = call;
+    const time = new RunTime();
+    const done = (bytes: ReplyBytes): void => {
+      if (row?.arityFits(inner.length))
+        server.stats.finishedWithin({ row, argv: inner, client, startedAt, time }, level, isError(bytes));
       server.stats.monitors.passOn(inner, call.argv);
       late.reply.raw(bytes);
       late.done();
-    });
+    };
+    server.execute(client, inner, level, done, time);
   },
 };
 

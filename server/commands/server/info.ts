@@ -4,7 +4,7 @@ import { NO_KEYS } from '../../services/table/index.js';
 import { sectionOfMaster } from './as-master.js';
 
 /** INFO shows these sections only if they are requested by name, or with `all` or `everything`. */
-const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);
+const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats', 'waitstats']);
 const EVERYTHING = new Set(['all', 'everything']);
 /** The sections that `seenBy` changes. */
 const PER_CLIENT = new Set(['Replication', 'Cluster']);

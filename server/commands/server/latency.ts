@@ -54,7 +54,7 @@ const doctor: ServerCommandSpec = {
       const mean = Math.round(samples.reduce((sum, { ms }) => sum + ms, 0) / samples.length);
       return `${name}: samples ${samples.length}, mean ${mean} ms, worst ${max} ms.`;
     });
-    if (lines.length > 0) lines.push('Times include the wait for replicas. SLOWLOG GET names the commands.');
+    if (lines.length > 0) lines.push('SLOWLOG GET names the commands.');
     else if (server.settings.values.latencyMonitorThreshold > 0) lines.push('No delay has been recorded.');
     else lines.push('Delays are not recorded: set latency-monitor-threshold.');
     reply.verbatim('txt', `${lines.join('\n')}\n`);
@@ -117,7 +117,7 @@ const histogram: ServerCommandSpec = {
       reply.bulk('calls');
       reply.integer(row.calls);
       reply.bulk('histogram_usec');
-      const buckets = redisBuckets(row.histogram);
+      const buckets = redisBuckets(row.runTimes.histogram);
       reply.map(buckets.length);
       for (const [usec, calls] of buckets) {
         reply.integer(usec);

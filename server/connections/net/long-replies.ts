@@ -50,6 +50,7 @@ export class LongReplies {
       if (this.releases.size > 0) this.heldBytes += command.reply.length;
     } else if (isClosed) {
       command.restOfReply = null;
+      recordRun(command);
       rest.release?.();
     } else this.releases.set(command, this.keep(rest));
   }
@@ -82,6 +83,7 @@ export class LongReplies {
   }
 
   close(): void {
+    for (const command of this.releases.keys()) recordRun(command);
     for (const release of [...this.releases.values()].flat()) release();
     this.releases.clear();
   }
@@ -93,7 +95,7 @@ export class LongReplies {
   private sendSlice(command: CommandRun): void {
     if (!this.releases.has(command)) return;
     try {
-      if (command.client.replyMode === 'on' && !command.restOfReply!.slices.next().done) {
+      if (command.client.replyMode === 'on' && !command.writeSlice()) {
         this.sentBytes += command.reply.length;
         if (command.reply.empty) return this.scheduleSlice(command);
         return this.outlet.sendPart(command.reply.take(), () => this.scheduleSlice(command));
@@ -108,8 +110,14 @@ export class LongReplies {
     }
     for (const release of this.releases.get(command)!) release();
     this.releases.delete(command);
+    recordRun(command);
     command.restOfReply = null;
     this.isSending = false;
     this.sent();
   }
+}
+
+/** The run time of a command with a long reply is known only once its last slice is written. */
+function recordRun(command: CommandRun): void {
+  command.server.stats.ran(command, false, command.client);
 }

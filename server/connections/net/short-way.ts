@@ -212,6 +212,7 @@ export class ShortWay implements CallOwner {
     kind: ReadKind,
     startedAt: number,
     isLast = true,
+    begunAt = startedAt,
   ): void {
     const { call } = this;
     const { command, keys, server } = call;
@@ -223,11 +224,12 @@ export class ShortWay implements CallOwner {
     const isLone = isLast && keys.count === 1 && this.ahead.length === 0 && decoder.buffered === 0;
     if (keys.count > 0) this.host.reads.cached.count(kind, keys.slot, keys.count, isLone);
     if (keys.count > 1) server.crossSlot.command(command);
-    call.readAtOnce(records);
+    call.readAtOnce(records, false);
     const error = command.reply.errorLine;
     out.raw(command.reply.take());
     if (error !== undefined) server.stats.failed(error);
     this.endedAt = server.preciseNow();
+    command.time.ms = this.endedAt - begunAt;
     server.stats.finished(call, error !== undefined, this.endedAt);
   }
 
@@ -259,11 +261,12 @@ export class ShortWay implements CallOwner {
     reader.shortReads = 'waiting';
     this.host.reads.checks.ask(unconfirmed, reads.length, (confirmed) => {
       let answered = 0;
+      this.endedAt = this.call.server.preciseNow();
       // A reply can be far longer than its record, so the limits apply again.
       while (answered < confirmed && !reader.out.full && !this.host.isHeldUp()) {
         const { argv, row, records, kind } = reads[answered++];
         this.load(argv, row, reader.client, now);
-        this.answer(reader, records, kind, startedAt, answered === reads.length);
+        this.answer(reader, records, kind, startedAt, answered === reads.length, this.endedAt);
       }
       for (let i = reads.length - 1; i >= answered; i--) reader.decoder.giveBack(reads[i].argv);
       reader.shortReads = answered < reads.length ? 'refused' : 'open';

@@ -21,6 +21,7 @@ import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
 import type { ReadAhead } from './scripts/read-ahead.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
+import { RemoteOrigin } from './sender.js';
 import { deleteDocuments } from './transactions/document-step.js';
 import { isWalk } from './transactions/keyless.js';
 import { hasChanged } from './transactions/watch-read.js';
@@ -194,6 +195,18 @@ export abstract class AtomicRun extends Routable implements Whole {
     return frame.reply.take();
   }
 
+  /** Adds the time that `run` takes to that of a queued command. */
+  timed<Result>({ time }: QueuedCommand, run: () => Result): Result {
+    if (time === undefined) return run();
+    const { server } = this.executor;
+    const begun = server.preciseNow();
+    try {
+      return run();
+    } finally {
+      time.ms += server.preciseNow() - begun;
+    }
+  }
+
   private flush(command: QueuedCommand): ReplyBytes {
     const { executor, operation } = this;
     expectFlushStep(executor, operation!, command);
@@ -277,6 +290,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   ): CommandCall {
     const call = this.newCall(command, resp, done);
     call.now = now;
+    // Without `done` the call is inside the step, which is `timed`.
+    if (done !== undefined) call.command.time = command.time ?? call.command.time;
     call.command.join(this, [], now);
     call.runWithoutKeys();
     return call;
@@ -323,8 +338,11 @@ export abstract class AtomicRun extends Routable implements Whole {
   countCalls(): void {
     const { readLevel, writeLevel } = this.input.settings;
     const serial = this.serial && this.isWrite;
-    for (const { counts } of this.traces)
-      this.executor.server.stats.ranScript(counts, { readLevel, writeLevel, serial });
+    const { client, sender } = this.input;
+    for (const { counts } of this.traces) {
+      const origin = sender === undefined ? client : new RemoteOrigin(sender);
+      this.executor.server.stats.ranScript(counts, { readLevel, writeLevel, serial }, origin);
+    }
   }
 
   /**

@@ -5,6 +5,7 @@ import { Failure } from '../../../cluster/rpc/index.js';
 import { packStrings } from '../../../storage/values/string-list.js';
 import { stringCommands } from '../../commands/strings/strings.js';
 import { rightsFrom } from '../../services/acl/index.js';
+import { RunTime } from '../../services/client/index.js';
 import { CommandTable } from '../../services/table/table.js';
 import {
   decodeAnswer,
@@ -94,6 +95,16 @@ describe('an EXEC', () => {
     );
   });
 
+  it('names its client and its calls, and without a client has only parts', () => {
+    const command = { db: 0, argv: ['get', 'k'], row: table.lookup('get')!, time: new RunTime() };
+    const queued = [command, { ...command, isPart: true }, { ...command, resp: 2 as const }];
+    const sent = (sender?: string) =>
+      decodeRequest(encodeExec({ settings, watches: [], queued, sender }) as string, table);
+    const parts = (...areParts: boolean[]) => areParts.map((isPart) => ({ isPart }));
+    expect(sent('a:1\nname')).toMatchObject({ sender: 'a:1\nname', queued: parts(false, true, false) });
+    expect(sent()).toMatchObject({ sender: undefined, queued: parts(true, true, true) });
+  });
+
   it('brings the caller of its scripts along, and is refused if the rights cannot be read', () => {
     const queued = [{ db: 0, argv: ['get', 'k'], row: table.lookup('get')! }];
     const rights = rightsFrom('~own:* resetchannels +@all');
@@ -111,7 +122,13 @@ describe('an EXEC', () => {
       reads: 'ignored',
     };
     const payload = encodeExec({ settings, watches: [], queued, caller }) as string;
-    expect(decodeRequest(payload, table)).toEqual({ kind: 'exec', settings, watches: [], queued, caller });
+    expect(decodeRequest(payload, table)).toMatchObject({
+      kind: 'exec',
+      settings,
+      watches: [],
+      queued,
+      caller,
+    });
     expect(decodeRequest(payload.replace('+@all', '!@all'), table)).toBeUndefined();
   });
 

@@ -12,7 +12,13 @@ import {
 import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
 import type { DiskLack } from '../../services/call/index.js';
-import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
+import {
+  type ExecOutcome,
+  type QueuedCommand,
+  RunTime,
+  type ScriptReport,
+  type WatchedKey,
+} from '../../services/client/index.js';
 import type { Drawn } from '../../services/scripts/index.js';
 import type { CommandTable, KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
@@ -101,11 +107,24 @@ export interface ExecRequest {
   readonly firstKey?: KeyRef | undefined;
   /** The time and chance that led to `firstKey`. */
   readonly drawn?: Drawn | undefined;
+  readonly sender?: Sender | undefined;
 }
+
+/** A client's address, and on a second line its name, if it has one (`sender.ts`). */
+export type Sender = string;
+
+/** Whether the command stands for the whole call of a client. */
+export const isCall = ({ time, isPart }: QueuedCommand): boolean => time !== undefined && isPart !== true;
+
+/**
+ * A letter that says whether a command is a call or a part, a space, and the `Sender`. It is the first part of
+ * its message, and is told from a message type by its length.
+ */
+export type SentBy = string;
 
 /** A forwarded request. A command has a `visit` if it is an attempt of a blocking command. */
 export type RemoteRequest = { settings: RemoteSettings } & (
-  | { kind: 'command'; argv: string[]; visit?: Visit; heldName?: string }
+  | { kind: 'command'; argv: string[]; visit?: Visit; heldName?: string; sentBy: SentBy | undefined }
   | { kind: 'watch'; keys: string[] }
   | ({ kind: 'exec' } & ExecRequest)
 );
@@ -129,6 +148,10 @@ const HOLDING = 'h';
 const LIBRARY = 'l';
 /** Precedes a command of an EXEC whose reply has the other protocol. */
 const OTHER_RESP = 'r';
+/** Precedes a command of an EXEC that is only a part of a call. It also begins the `SentBy` of such a command. */
+const PART = 'p';
+/** Begins any other `SentBy`. */
+const CALL = 'a';
 const WATCH = 'w';
 const VISIT = 'b';
 /** Message type of a step of a request across shards (`across-shards/shard-steps.ts`). */
@@ -137,27 +160,58 @@ export const SHARD_STEP = 't';
 const SETTINGS =
   /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?(?: \+(\d+))?(?: =(.*))?$/s;
 
-export function encodeCommand(settings: RemoteSettings, argv: readonly string[], visit?: Visit): Payload {
-  if (visit === undefined) return packInParts([COMMAND, encodeSettings(settings), ...argv]);
-  const { id, ticket, takes, slot } = visit;
-  return packStrings([VISIT, encodeSettings(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv]);
+export function sentBy(sender: Sender, isPart: boolean): SentBy {
+  return (isPart ? `${PART} ` : `${CALL} `) + sender;
 }
 
-export function encodeHolding(settings: RemoteSettings, argv: readonly string[], heldName: string): Payload {
-  return packInParts([HOLDING, encodeSettings(settings), heldName, ...argv]);
+/** A command of an older node counts as a part, because that node counts the call. */
+export function isSentAsPart(from: SentBy | undefined): boolean {
+  return from?.[0] !== CALL;
+}
+
+export const senderIn = (from: SentBy | undefined): Sender | undefined => from?.slice(2);
+
+export function encodeCommand(settings: RemoteSettings, argv: readonly string[], from?: SentBy): Payload {
+  const text = encodeSettings(settings);
+  return packInParts(from === undefined ? [COMMAND, text, ...argv] : [from, COMMAND, text, ...argv]);
+}
+
+export function encodeVisit(
+  settings: RemoteSettings,
+  argv: readonly string[],
+  visit: Visit,
+  from?: SentBy,
+): Payload {
+  const { id, ticket, takes, slot } = visit;
+  const parts = [VISIT, encodeSettings(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv];
+  return packStrings(from === undefined ? parts : [from, ...parts]);
+}
+
+export function encodeHolding(
+  settings: RemoteSettings,
+  argv: readonly string[],
+  heldName: string,
+  from?: SentBy,
+): Payload {
+  const parts = [HOLDING, encodeSettings(settings), heldName, ...argv];
+  return packInParts(from === undefined ? parts : [from, ...parts]);
 }
 
 export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): string | undefined {
   return packStrings([WATCH, encodeSettings(settings), ...keys]);
 }
 
-export function encodeExec({ settings, watches, queued, caller, firstKey, drawn }: ExecRequest): Payload {
+export function encodeExec(request: ExecRequest): Payload {
+  const { settings, watches, queued, caller, firstKey, drawn, sender } = request;
   const parts = [caller === undefined ? EXEC : CALLED_EXEC, encodeSettings(settings), String(watches.length)];
   if (firstKey !== undefined) parts.unshift(FIRST_KEY, String(firstKey.db), firstKey.key);
   if (drawn?.length) parts.unshift(DRAWN, packStrings(drawn.flat())!);
+  if (sender !== undefined) parts.unshift(sentBy(sender, false));
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   let lastLibrary: string | undefined;
-  for (const { db, argv, library, resp = settings.resp } of queued) {
+  for (const command of queued) {
+    const { db, argv, library, resp = settings.resp } = command;
+    if (sender !== undefined && !isCall(command)) parts.push(PART);
     if (resp !== settings.resp) parts.push(OTHER_RESP);
     if (library !== undefined) parts.push(LIBRARY, library === lastLibrary ? '' : library);
     lastLibrary = library ?? lastLibrary;
@@ -179,17 +233,19 @@ export function decodeRequest(
 ): RemoteRequest | { kind: 'step'; parts: string[] } | undefined {
   const parts = unpackStrings(payload);
   if (parts?.[0] === SHARD_STEP) return { kind: 'step', parts: parts.slice(1) };
+  const from = parts !== undefined && parts[0]?.length > 1 ? parts.shift() : undefined;
   const drawn = parts?.[0] === DRAWN ? pairsOf(unpackStrings(parts.splice(0, 2)[1] ?? '') ?? []) : undefined;
   const firstKey = parts?.[0] === FIRST_KEY ? takeFirstKey(parts) : undefined;
   const settings = parts === undefined ? undefined : decodeSettings(parts[1]);
   if (parts === undefined || settings === undefined) return undefined;
-  if (parts[0] === COMMAND && parts.length > 2) return { kind: 'command', settings, argv: parts.slice(2) };
+  if (parts[0] === COMMAND && parts.length > 2)
+    return { kind: 'command', settings, argv: parts.slice(2), sentBy: from };
   if (parts[0] === HOLDING && parts.length > 3)
-    return { kind: 'command', settings, argv: parts.slice(3), heldName: parts[2] };
+    return { kind: 'command', settings, argv: parts.slice(3), heldName: parts[2], sentBy: from };
   if (parts[0] === VISIT && parts.length > 3) {
     const [id, ticket, takes, slot] = parts[2].split(' ').map(Number);
     const visit = { id, ticket, takes: takes === 1, slot };
-    return { kind: 'command', settings, argv: parts.slice(3), visit };
+    return { kind: 'command', settings, argv: parts.slice(3), visit, sentBy: from };
   }
   if (parts[0] === WATCH && parts.length > 2) return { kind: 'watch', settings, keys: parts.slice(2) };
   const caller = parts[0] === CALLED_EXEC ? decodeCaller(parts.pop()!) : undefined;
@@ -203,6 +259,8 @@ export function decodeRequest(
   const queued: QueuedCommand[] = [];
   let lastLibrary: string | undefined;
   while (at < parts.length) {
+    const isPart = parts[at] === PART || from === undefined;
+    if (parts[at] === PART) at++;
     const resp = parts[at] !== OTHER_RESP ? undefined : settings.resp === 2 ? 3 : 2;
     if (resp !== undefined) at++;
     const library = parts[at] === LIBRARY ? parts[at + 1] || lastLibrary : undefined;
@@ -212,10 +270,19 @@ export function decodeRequest(
     const argv = parts.slice(at + 2, end);
     const row = table.resolve(argv);
     if (typeof row === 'string') return undefined;
-    queued.push({ db: Number(parts[at]), argv, row, ...(library && { library }), ...(resp && { resp }) });
+    const time = new RunTime();
+    queued.push({
+      db: Number(parts[at]),
+      argv,
+      row,
+      time,
+      isPart,
+      ...(library && { library }),
+      ...(resp && { resp }),
+    });
     at = end;
   }
-  return { kind: 'exec', settings, watches, queued, caller, firstKey, drawn };
+  return { kind: 'exec', settings, watches, queued, caller, firstKey, drawn, sender: senderIn(from) };
 }
 
 function pairsOf(texts: readonly string[]): (readonly [string, string])[] {

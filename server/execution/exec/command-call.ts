@@ -10,7 +10,7 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { Rights } from '../../services/acl/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
-import type { ClientState } from '../../services/client/index.js';
+import type { ClientState, QueuedCommand } from '../../services/client/index.js';
 import {
   type CommandRow,
   isSerial,
@@ -26,6 +26,8 @@ import {
   encodeReply,
   type Payload,
   type RemoteSettings,
+  type SentBy,
+  sentBy,
 } from './call-codec.js';
 import { carriesValues } from './carried-values.js';
 import { CommandRun } from './command-run.js';
@@ -41,6 +43,7 @@ import {
 } from './held-value.js';
 import { Routable } from './routable.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
+import { noteRun, senderOf } from './sender.js';
 import { takeUses } from './tracked-calls.js';
 import type { OwnCall } from './whole.js';
 import { NEEDS_MEMORY, WorkingSet } from './working-set.js';
@@ -108,6 +111,10 @@ export class CommandCall extends Routable implements OwnCall {
    * call.
    */
   inStats = true;
+  /** True if the call is only a part of a client's command, or is the server's own. */
+  isPart = false;
+  /** Set once the call has been sent to another node with its client's name, or if it came that way. */
+  sentBy: SentBy | undefined;
   /** True if other calls make this command's writes, each for some of its keys. */
   isFannedOut = false;
   /** True if the session can send a long reply in slices. */
@@ -124,6 +131,8 @@ export class CommandCall extends Routable implements OwnCall {
   heldName: string | undefined;
   forwardedRights: Rights | undefined;
   private isLate = false;
+  /** When the handler of a command that `worksInBackground` began, by `preciseNow`, or else -1. */
+  private workingSince = -1;
   /** Undefined until a command has something to count. Most commands have nothing. */
   private ownWorkingSet: WorkingSet | undefined;
 
@@ -148,20 +157,21 @@ export class CommandCall extends Routable implements OwnCall {
     this.hasRun = false;
     this.done = false;
     this.inStats = true;
-    this.isFannedOut = this.maySpanSlots = false;
+    this.isFannedOut = this.maySpanSlots = this.isPart = false;
+    this.workingSince = -1;
     this.doubtful = false;
     this.isPipelined = false;
     this.keepHot = null;
     this.mayReplyInSlices = false;
     this.isLate = false;
-    this.held = this.heldName = undefined;
+    this.held = this.heldName = this.sentBy = undefined;
     this.leaveRoute();
   }
 
   /** Drops the references to the arguments and keys, so that an unused call does not keep them in memory. */
   letGo(): void {
     this.command.letGo();
-    this.held = undefined;
+    this.held = this.sentBy = undefined;
     this.tracked = this.uses = undefined;
     this.leaveRoute();
   }
@@ -212,6 +222,12 @@ export class CommandCall extends Routable implements OwnCall {
     this.serial = isSerial(this.command.row, this.command.argv, this) && hasPeers(this.server);
     this.isPromoted = false;
     this.isJoint = false;
+  }
+
+  /** The command as the only one of a transaction, or as one of a pipeline's. */
+  get asQueued(): QueuedCommand {
+    const { argv, row, db, time } = this.command;
+    return { argv, row, db, time, isPart: this.isPart };
   }
 
   get carriesValues(): boolean {
@@ -270,7 +286,8 @@ export class CommandCall extends Routable implements OwnCall {
 
   // The coordinator and the forwarder call the methods below.
 
-  run(operation: Operation | null): void {
+  /** Without `isTimed` the caller measures the run time, and saves two readings of the clock. */
+  run(operation: Operation | null, isTimed = true): void {
     const { command } = this;
     command.operation = operation;
     this.notices = null;
@@ -282,7 +299,9 @@ export class CommandCall extends Routable implements OwnCall {
     this.keepHot?.(command.record(0));
     this.trace = this.traceMode && new KeyTrace();
     this.ownWorkingSet = undefined;
+    const begun = isTimed ? this.server.preciseNow() : 0;
     const end = this.followsLinks ? this.executeWithLinks(operation!) : command.execute(operation);
+    if (isTimed) command.time.ms += this.server.preciseNow() - begun;
     if (end === 'lacks keys') return;
     // A run that a `LongStore` has started ends with an empty reply instead.
     if (end === 'stage first' && this.hold === undefined) this.takeOver = this.storeLong;
@@ -328,9 +347,9 @@ export class CommandCall extends Routable implements OwnCall {
   }
 
   /** Runs and finishes a read whose records are known, one for each of its keys. */
-  readAtOnce(records: readonly (KeyRecord | null)[]): void {
+  readAtOnce(records: readonly (KeyRecord | null)[], isTimed = true): void {
     this.command.found = records;
-    this.run(null);
+    this.run(null, isTimed);
     this.finish(null);
   }
 
@@ -364,17 +383,25 @@ export class CommandCall extends Routable implements OwnCall {
 
   encode(): Payload {
     const { row, argv } = this.command;
+    const from = this.sign();
     if (row.spec.shows !== undefined && this.server.topology()!.clusterLevel >= ClusterLevel.HeldValues) {
       const { db, key } = this.keys.at(0);
       const { store, writers } = this.coordinator;
       this.held ??= valueToHold(store.peek(db, key)?.record, row.spec.shows(argv), writers);
-      if (this.held !== undefined) return encodeHolding(this.settings, argv, nameOf(this.held));
+      if (this.held !== undefined) return encodeHolding(this.settings, argv, nameOf(this.held), from);
     }
     if (row.spec.stampsTime || row.spec.checksRights) {
       const waitedMs = row.spec.stampsTime && this.waitedMs(this.server);
-      return encodeCommand({ ...this.settings, waitedMs, rights: this.rightsToForward }, argv);
+      return encodeCommand({ ...this.settings, waitedMs, rights: this.rightsToForward }, argv, from);
     }
-    return encodeCommand(this.settings, argv);
+    return encodeCommand(this.settings, argv, from);
+  }
+
+  protected sign(): SentBy | undefined {
+    const { client, time } = this.command;
+    const sender = senderOf(this.server, client);
+    this.sentBy = sender === undefined ? undefined : sentBy(sender, this.isPart || time.isCountedElsewhere);
+    return this.sentBy;
   }
 
   private get rightsToForward(): Rights | undefined {
@@ -394,6 +421,7 @@ export class CommandCall extends Routable implements OwnCall {
   /** Finishes the call with the reply of another node, or of a request that has run on its behalf. */
   answered(text: ReplyBytes): void {
     const answer = this.tracked === undefined ? text : takeUses(this, text);
+    if (this.sentBy !== undefined) noteRun(this.asQueued, answer);
     // Discard any reply that an attempt on this node wrote before the call was passed on to another node.
     this.command.reply.take();
     this.notices = null;
@@ -430,6 +458,7 @@ export class CommandCall extends Routable implements OwnCall {
       if (failure === null) for (const use of this.uses ?? []) this.tracked.uses.push(use);
       if (!this.owner.endsTracked) this.server.tracking.endPart(this.tracked);
     }
+    if (this.workingSince >= 0) command.time.ms += this.server.preciseNow() - this.workingSince;
     const notices = failure === null ? this.notices : null;
     this.onFinish?.();
     this.onFinish = undefined;
@@ -451,8 +480,14 @@ export class CommandCall extends Routable implements OwnCall {
   /** Runs a command that has no keys. The call finishes at once, unless its handler has called `later`. */
   runWithoutKeys(): void {
     this.ownWorkingSet = undefined;
-    runHandler(this.command);
-    if (!this.isLate) this.finish(null);
+    const { command, server } = this;
+    const begun = server.preciseNow();
+    if (command.row.worksInBackground) this.workingSince = begun;
+    runHandler(command);
+    // A handler that answers later has only begun a wait, or requests that are timed themselves.
+    if (this.isLate) return;
+    if (this.workingSince < 0) command.time.ms += server.preciseNow() - begun;
+    this.finish(null);
   }
 
   /**

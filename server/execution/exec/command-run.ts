@@ -9,7 +9,7 @@ import {
   type ServerCall,
   withInternal,
 } from '../../services/call/index.js';
-import type { ClientState } from '../../services/client/index.js';
+import { type ClientState, RunTime } from '../../services/client/index.js';
 import {
   type CommandRow,
   type Elements,
@@ -49,10 +49,13 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
    */
   isStaged = false;
   /**
-   * When the command began, by `preciseNow`. The slow log uses it, and so does the check whether the node was
-   * paused since.
+   * When the command began, by `preciseNow`. Its latency counts from then, and so does the check whether the
+   * node was paused.
    */
   startedAt = 0;
+  private readonly ownTime = new RunTime();
+  /** A command that runs on behalf of another has the time of that one. */
+  time = this.ownTime;
   restOfReply: RestOfReply | null = null;
   isOfScript = false;
   chosen: string | undefined;
@@ -61,6 +64,8 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
     this.argv = argv;
     this.row = row;
     this.client = client;
+    this.time = this.ownTime;
+    this.time.reset();
     this.enclosing = null;
     this.operationIndexes = null;
     this.isStaged = false;
@@ -156,6 +161,16 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
 
   replyLater(bytes: number, slices: Iterator<void>, release?: () => void, workingBytes?: number): boolean {
     return replyLater(this, bytes, slices, release, workingBytes);
+  }
+
+  /** Writes the next slice of `restOfReply`. Returns true once the reply is complete. */
+  writeSlice(): boolean {
+    const begun = this.server.preciseNow();
+    try {
+      return this.restOfReply!.slices.next().done === true;
+    } finally {
+      this.time.ms += this.server.preciseNow() - begun;
+    }
   }
 
   get maySaveResult(): boolean {

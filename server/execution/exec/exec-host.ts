@@ -61,6 +61,8 @@ export abstract class ExecHost {
     const part = this.newCall();
     part.init(argv, row, whole.command.client, replyingTo(done), whole.now);
     part.command.startedAt = whole.command.startedAt;
+    part.command.time = whole.command.time;
+    part.isPart = true;
     part.command.db = whole.command.db;
     part.takeLevels(whole);
     return part;

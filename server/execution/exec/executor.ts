@@ -1,5 +1,5 @@
 import { DEFAULT, type Level, parseLevel, QUORUM, replicasNeeded } from '../../../cluster/ring/index.js';
-import type { ClientState } from '../../services/client/index.js';
+import type { ClientState, RunTime } from '../../services/client/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 import { Redirects } from '../node/index.js';
 import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
@@ -44,7 +44,7 @@ export class Executor extends ExecHost {
    * Runs one command for a client at the given consistency level, without ordering it among the session's
    * other commands.
    */
-  execute(client: ClientState, argv: readonly string[], level: Level, done: ReplyDone): void {
+  execute(client: ClientState, argv: readonly string[], level: Level, done: ReplyDone, time?: RunTime): void {
     const row = this.server.table.resolve(argv);
     const call = this.callFor(
       client,
@@ -53,6 +53,8 @@ export class Executor extends ExecHost {
       level,
       done,
     );
+    call.isPart = time === undefined;
+    if (time !== undefined) call.command.time = time;
     if (typeof row === 'string') call.fail(row);
     else this.start(call);
   }
@@ -78,6 +80,7 @@ export class Executor extends ExecHost {
     const call = this.newCall();
     call.command.startedAt = this.server.preciseNow();
     call.init(argv, row, client, replyingTo(done), this.server.nowMs());
+    call.isPart = true;
     call.takeLevels({ readLevel: level, writeLevel: level });
     return call;
   }

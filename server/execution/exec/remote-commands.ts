@@ -11,8 +11,10 @@ import {
   decodeRequest,
   encodeOutcome,
   encodeReply,
+  isSentAsPart,
   type RemoteRequest,
   type RemoteSettings,
+  senderIn,
 } from './call-codec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
@@ -20,6 +22,7 @@ import { ASK_LEADER } from './expired-read.js';
 import { erases } from './flush.js';
 import type { RestOfReply } from './long-reply.js';
 import { mustSaveResult } from './saved-result.js';
+import { RemoteOrigin, recordRun, recordRuns } from './sender.js';
 import { ExecRun, type RunDone } from './transactions/exec-run.js';
 import { Transaction } from './transactions/transaction.js';
 import { WatchRead } from './transactions/watch-read.js';
@@ -57,6 +60,7 @@ export class RemoteCommands implements CallOwner {
     if (request.kind === 'command') {
       const call = this.callFor(request, incoming.from);
       if (call === undefined) return reply(UNKNOWN);
+      call.sentBy = request.sentBy;
       if (call.command.row.spec.stampsTime) call.receivedAt = this.receivedAt(incoming, settings);
       if (settings.stage === 'joint') call.makeJoint(server.topology());
       else if (incoming.step !== undefined) call.promote();
@@ -75,7 +79,11 @@ export class RemoteCommands implements CallOwner {
         receivedAt: this.receivedAt(incoming, settings),
         ...request,
       };
-      const run = new ExecRun(this.executor, input, server.nowMs(), done);
+      const run = new ExecRun(this.executor, input, server.nowMs(), (outcome, ...rest) => {
+        const isTrial = settings.stage === 'trial';
+        recordRuns(server, request, isTrial ? 'tried' : Array.isArray(outcome) ? outcome : 'failed');
+        done(outcome, ...rest);
+      });
       run.serial ||= incoming.step !== undefined;
       if (settings.stage === 'joint') run.makeJoint(server.topology());
       return node.takeForwarded(run, incoming, () => run.start());
@@ -102,7 +110,7 @@ export class RemoteCommands implements CallOwner {
   }
 
   /** Lets other requests run between the slices of a read that takes long. */
-  private answerAfterSlices(call: CommandCall, { slices, records, release }: RestOfReply): void {
+  private answerAfterSlices(call: CommandCall, { records, release }: RestOfReply): void {
     const { server, node, coordinator, work } = this.executor;
     const { reply, row } = call.command;
     const releases = [...records.map((record) => coordinator.hold(record)), release];
@@ -110,7 +118,7 @@ export class RemoteCommands implements CallOwner {
       try {
         // Progress keeps the sender waiting beyond `request-timeout`.
         node.progress.made();
-        if (!slices.next().done) return work.soon(next);
+        if (!call.command.writeSlice()) return work.soon(next);
       } catch (error) {
         const isMeant = error instanceof CommandError;
         if (!isMeant) server.failed(row.name, error as Error);
@@ -125,7 +133,10 @@ export class RemoteCommands implements CallOwner {
   }
 
   private answer(call: CommandCall): void {
-    call.incoming!.reply(withUses(encodeReply(call.command.reply.take()), call.uses));
+    const { command, sentBy } = call;
+    const reply = encodeReply(command.reply.take());
+    recordRun(this.executor.server, command, isSentAsPart(sentBy), reply, new RemoteOrigin(senderIn(sentBy)));
+    call.incoming!.reply(withUses(reply, call.uses));
     if (call instanceof BlockingAttempt || this.free.length === KEPT_CALLS) return;
     call.letGo();
     this.free.push(call);

@@ -19,7 +19,7 @@ import type {
 import type { ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { EventClass, Settings } from '../../settings/config/index.js';
 import type { DenialLog, Rights, Users } from '../acl/index.js';
-import type { Census, ClientState } from '../client/index.js';
+import type { Census, ClientState, RunTime } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
 import type { VectorMemory } from '../nearest/index.js';
 import type { NodeReport, Stats } from '../observe/index.js';
@@ -91,7 +91,7 @@ export interface ServerCall extends Call {
   /** True if such a command was called by a script. */
   readonly isOfScript: boolean;
   readonly whole: WholeRequest;
-  /** When the command began, by `preciseNow`. A command that waits sets it anew, for the slow log. */
+  /** When the command began, by `preciseNow`. A command that waits sets it anew, for its latency. */
   startedAt: number;
   /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   readonly isReplayed: boolean;
@@ -225,13 +225,14 @@ export interface ServerContext {
   sleep(untilMs: number): void;
   /**
    * Runs a command for a client at the given consistency level. `done` gets the reply, possibly before this
-   * returns.
+   * returns. With a `time`, the command is the client's own, and counts as a call.
    */
   execute(
     client: ClientState,
     argv: readonly string[],
     level: Level,
     done: (reply: ReplyBytes) => void,
+    time?: RunTime,
   ): void;
   /** Runs a command that names no keys as an atomic step of its own, which may touch any key. */
   executeAsStep(client: ClientState, argv: readonly string[], done: (reply: ReplyBytes) => void): void;

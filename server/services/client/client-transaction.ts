@@ -2,6 +2,7 @@ import type { Failure } from '../../../cluster/rpc/index.js';
 import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import type { Denial } from '../acl/index.js';
 import type { Call, CommandRow, KeyRef } from '../table/index.js';
+import type { RunTime } from './run-time.js';
 
 export interface QueuedCommand {
   readonly argv: readonly string[];
@@ -15,6 +16,10 @@ export interface QueuedCommand {
   readonly resp?: RespVersion;
   /** Set if it has run before its transaction's step. */
   readonly earlyReply?: ReplyBytes;
+  /** The server's own commands have none. */
+  readonly time?: RunTime;
+  /** True if it is only a part of a client's command, and so does not count as a call. */
+  readonly isPart?: boolean;
 }
 
 export interface WatchedKey extends KeyRef {

@@ -16,3 +16,4 @@ export type {
 export { WriteSpan } from './client-writes.js';
 export { type Redirected, RedirectedSlots } from './redirected-slots.js';
 export { RoutingDetector } from './routing-detector.js';
+export { RunTime } from './run-time.js';

@@ -76,6 +76,7 @@ export function infoSections(sources: InfoSources): InfoSections {
     Modules: () => moduleFields(sources.server),
     Commandstats: () => commandStats(sources),
     Latencystats: () => latencyStats(sources),
+    Waitstats: () => waitStats(sources),
     Errorstats: () => errorStats(sources),
     Cluster: () => cluster(sources),
     Ring: () => ring(sources),
@@ -225,11 +226,24 @@ function cpu(): InfoFields {
 function commandStats({ server }: InfoSources): InfoFields {
   const fields: Record<string, string> = {};
   for (const row of server.table.everyRow()) {
-    if (row.calls + row.rejectedCalls === 0) continue;
-    const perCall = row.calls === 0 ? 0 : row.usec / row.calls;
+    const { usec } = row.runTimes;
+    if (row.calls + row.rejectedCalls + usec === 0) continue;
+    const perCall = row.calls === 0 ? 0 : usec / row.calls;
     fields[`cmdstat_${row.shownName}`] =
-      `calls=${row.calls},usec=${row.usec},usec_per_call=${perCall.toFixed(2)},` +
-      `rejected_calls=${row.rejectedCalls},failed_calls=${row.ran.failed}`;
+      `calls=${row.calls},usec=${usec},usec_per_call=${perCall.toFixed(2)},` +
+      `rejected_calls=${row.rejectedCalls},failed_calls=${row.failedCalls}`;
+  }
+  return fields;
+}
+
+/** Returns how long this node's clients have waited for each command, beyond its run time on this node. */
+function waitStats({ server }: InfoSources): InfoFields {
+  const fields: Record<string, string> = {};
+  for (const { latencies, waitedUsec, shownName } of server.table.everyRow()) {
+    if (latencies.isEmpty) continue;
+    const calls = latencies.histogram.reduce((sum, count) => sum + count, 0);
+    fields[`waitstat_${shownName}`] =
+      `calls=${calls},usec=${waitedUsec},usec_per_call=${(waitedUsec / calls).toFixed(2)}`;
   }
   return fields;
 }
@@ -238,9 +252,9 @@ function latencyStats({ server }: InfoSources): InfoFields {
   const fields: Record<string, string> = {};
   const { latencyTracking, latencyTrackingInfoPercentiles } = server.settings.values;
   for (const row of server.table.everyRow()) {
-    if (row.calls === 0 || !latencyTracking) continue;
+    if (row.runTimes.isEmpty || !latencyTracking) continue;
     const shown = latencyTrackingInfoPercentiles.map(
-      (percent) => `p${percent}=${percentile(row.histogram, percent).toFixed(3)}`,
+      (percent) => `p${percent}=${percentile(row.runTimes.histogram, percent).toFixed(3)}`,
     );
     fields[`latency_percentiles_usec_${row.shownName}`] = shown.join(',');
   }

@@ -7,5 +7,6 @@ export { askReports, type NodeReport, REPORT, summed } from './node-report.js';
 export { isTimed, KINDS, type Kind, kindOf, percentilesMs } from './recent-load.js';
 export { jointLoad } from './recent-transactions.js';
 export { ScriptCounts } from './script-counts.js';
-export { Stats } from './stats.js';
+export type { Origin } from './slow-log.js';
+export { type RunCommand, Stats } from './stats.js';
 export { heapSpaces } from './used-memory.js';

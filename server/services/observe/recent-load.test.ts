@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { DEFAULT } from '../../../cluster/ring/levels.js';
 import { listCommands } from '../../commands/lists/lists.js';
 import { stringCommands } from '../../commands/strings/strings.js';
 import { CommandTable } from '../table/table.js';
@@ -9,8 +8,7 @@ const table = new CommandTable([...stringCommands, ...listCommands]);
 
 function called(name: string, times: number, usec: number): void {
   const row = table.lookup(name)!;
-  for (let i = 0; i < times; i++) row.ran.add(DEFAULT, false);
-  for (let i = 0; i < times; i++) row.countDuration(usec);
+  for (let i = 0; i < times; i++) row.latencies.add(usec);
 }
 
 it('reports recent requests, and forgets older ones', () => {

@@ -76,8 +76,8 @@ export function percentilesMs(histogram: LatencyHistogram): [p50: number, p99: n
  * Whether the command counts towards the read and write latencies. It must have keys and not be a blocking
  * command, whose duration depends on other clients.
  */
-export function isTimed({ hasKeys, spec }: CommandRow): boolean {
-  return hasKeys && !spec.flags.includes('blocking');
+export function isTimed({ hasKeys, isBlocking }: CommandRow): boolean {
+  return hasKeys && !isBlocking;
 }
 
 export function kindOf({ isWrite }: CommandRow): Kind {
@@ -88,10 +88,10 @@ function sampled(table: CommandTable, at: number): Sample {
   const calls = { read: 0, write: 0 };
   const histograms = { read: latencyHistogram(), write: latencyHistogram() };
   for (const row of table.everyRow()) {
-    if (row.calls === 0 || !isTimed(row)) continue;
+    if (row.latencies.isEmpty || !isTimed(row)) continue;
     const kind = kindOf(row);
     const sum = histograms[kind];
-    const { histogram } = row;
+    const { histogram } = row.latencies;
     for (let bucket = 0; bucket < histogram.length; bucket++) {
       if (histogram[bucket] === 0) continue;
       sum[bucket] += histogram[bucket];

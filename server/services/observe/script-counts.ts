@@ -26,6 +26,8 @@ export class ScriptCounts {
   readonly rows = new Map<CommandRow, RowCounts>();
   /** The number of errors by error name, or undefined if there were none. */
   errors: Map<string, number> | undefined;
+  /** The first calls that belong in the slow log, or undefined if there were none. */
+  slow: { row: CommandRow; argv: readonly string[]; usec: number }[] | undefined;
   private lastError = '';
 
   /** Counts a call that was run. `error` is its error reply, or undefined if it succeeded. */

@@ -1,7 +1,12 @@
 import { copyOf } from '../../../storage/values/index.js';
 import { sliceOfArgument } from '../../protocol/resp/index.js';
 import { isSecret, type SettingValues } from '../../settings/config/index.js';
-import type { ClientState } from '../client/index.js';
+
+/** The client that has sent a command, to this node or to another. */
+export interface Origin {
+  readonly address: string;
+  readonly name: string;
+}
 
 export interface SlowEntry {
   readonly id: number;
@@ -36,17 +41,17 @@ export class SlowLog {
     return this.all.slice(this.all.length - this.length).reverse();
   }
 
-  add(argv: readonly string[], usec: number, client: ClientState): void {
+  add(argv: readonly string[], usec: number, { address, name }: Origin): void {
     const at = Math.floor(this.nowMs() / 1000);
-    const { address, name } = client;
     const { slowlogMaxLen, slowlogEntryMaxArgc, slowlogEntryMaxStringLen } = this.values;
     this.all.push({
       id: this.nextId++,
       at,
       usec,
       argv: shownCommand(argv, slowlogEntryMaxArgc, slowlogEntryMaxStringLen),
-      address,
-      name,
+      // Those of a forwarded command are slices of its whole message.
+      address: copyOf(address),
+      name: copyOf(name),
     });
     this.length = Math.min(this.length + 1, slowlogMaxLen);
     if (this.all.length > 2 * this.length) this.all.splice(0, this.all.length - this.length);

@@ -1,7 +1,7 @@
 import type { Level } from '../../../cluster/ring/index.js';
 import { isError, type ReplyBytes } from '../../protocol/resp/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
-import type { ClientState, QueuedCommand } from '../client/index.js';
+import type { ClientState, QueuedCommand, RunTime } from '../client/index.js';
 import { type CommandRow, type CommandTable, type Levels, levelOf } from '../table/index.js';
 import { LatencyEvents } from './latency-events.js';
 import { Monitors } from './monitors.js';
@@ -10,14 +10,14 @@ import { ReadyChecks } from './ready-checks.js';
 import { RecentLoad } from './recent-load.js';
 import { RecentTransactions } from './recent-transactions.js';
 import { errorName, type ScriptCounts } from './script-counts.js';
-import { SlowLog } from './slow-log.js';
+import { type Origin, SlowLog } from './slow-log.js';
 import { MemoryGauge, usedMemory } from './used-memory.js';
 
 /**
- * The most commands of one slow transaction that enter the slow log, so that a long transaction does not push
- * out all other entries.
+ * The most slow calls of one script that enter the slow log. Their arguments stay in memory until the script
+ * has taken effect.
  */
-const LOGGED_TOGETHER = 16;
+const SLOW_CALLS_MAX = 128;
 
 /**
  * The most distinct error names that are counted, because scripts can invent names. Further names count as
@@ -25,13 +25,20 @@ const LOGGED_TOGETHER = 16;
  */
 const MOST_ERRORS = 128;
 
-/** The properties of a command that the statistics need. */
-interface TimedCommand {
+/** A command that has run on this node. */
+export interface RunCommand {
   readonly row: CommandRow;
   readonly argv: readonly string[];
+  readonly time: RunTime;
+}
+
+/** A command of one of this node's clients. */
+interface TimedCommand extends RunCommand {
   readonly client: ClientState;
   /** When the command began, in ms of `preciseNow`. */
   readonly startedAt: number;
+  /** Set if slices of the reply have yet to be written. Their writer then calls `ran`. */
+  readonly restOfReply?: object | null;
 }
 
 interface TimedCall extends Levels {
@@ -39,9 +46,14 @@ interface TimedCall extends Levels {
   readonly serial: boolean;
 }
 
+const usecOf = (ms: number): number => Math.max(0, Math.round(ms * 1000));
+
 /**
  * The server's statistics. Counters run from its start, or from the last CONFIG RESETSTAT if `reset` clears
  * them.
+ *
+ * A command has two times. Its *latency* counts on its client's node, and includes all waiting. Its *run time*
+ * counts on the node that ran it, as does the call in INFO commandstats, and decides what is slow.
  */
 export class Stats {
   totalConnections = 0;
@@ -104,18 +116,44 @@ export class Stats {
     this.latency = new LatencyEvents(nowMs);
   }
 
-  /**
-   * Records a command whose reply is final. Its duration includes waiting for replicas, as the client
-   * experiences it.
-   */
+  /** Records a client's command whose reply is final. */
   finished(call: TimedCall, failed: boolean, endedAt = this.preciseNow()): void {
-    const { row, argv, client } = call.command;
-    const usec = this.usecOf(call.command, endedAt);
+    const { command } = call;
+    const { row, argv, client } = command;
     this.totalCommands++;
     client.commandsRun++;
-    this.count(row, levelOf(row, call), usec, failed);
-    if (this.mayBeSlow(usec)) this.finishedSlowly(row, argv, client, usec);
+    this.requested(command, levelOf(row, call), endedAt - command.startedAt, failed);
+    if (!command.restOfReply) this.ran(command, failed, client);
     if (this.monitors.on) this.monitors.tell(row, argv, client.db, client, this.nowMs());
+  }
+
+  /** Records a call that has ended on this node, for a client of any node. */
+  ran(command: RunCommand, failed: boolean, origin: Origin): void {
+    if (command.time.isCountedElsewhere) return this.attempted(command);
+    command.row.calls++;
+    if (failed) command.row.failedCalls++;
+    this.ranPart(command, origin);
+  }
+
+  /** Records the run time of a command, or of this node's part of one, without counting a call. */
+  ranPart({ row, argv, time }: RunCommand, origin: Origin): void {
+    const usec = usecOf(time.ms);
+    row.runTimes.add(usec);
+    if (this.mayBeSlow(usec)) this.ranSlowly(row, argv, origin, usec);
+  }
+
+  /** Adds the time of a run that had no effect, such as a trial, to the total of its command. */
+  attempted({ row, time }: RunCommand): void {
+    row.runTimes.usec += usecOf(time.ms);
+  }
+
+  /** Records the time of a script's call. The call itself counts only once the script has taken effect. */
+  ranInScript(row: CommandRow, argv: readonly string[], ms: number, counts: ScriptCounts): void {
+    const usec = usecOf(ms);
+    row.runTimes.add(usec);
+    if (!this.isSlow(usec)) return;
+    counts.slow ??= [];
+    if (counts.slow.length < SLOW_CALLS_MAX) counts.slow.push({ row, argv, usec });
   }
 
   /** Counts an error reply. `reply` includes the leading minus sign. */
@@ -123,23 +161,27 @@ export class Stats {
     this.countErrors(errorName(reply), 1);
   }
 
-  /**
-   * Adds the calls of a script that ran on this node, for a client of any node. Their time is counted only as
-   * part of the script's.
-   */
-  ranScript({ rows, errors }: ScriptCounts, levels: Levels & { readonly serial: boolean }): void {
+  /** Adds the calls of a script that ran on this node, for a client of any node. */
+  ranScript(
+    { rows, errors, slow }: ScriptCounts,
+    levels: Levels & { readonly serial: boolean },
+    origin: Origin,
+  ): void {
     for (const [row, { ok, failed, rejected }] of rows) {
-      row.ran.add(levelOf(row, levels), false, ok);
-      row.ran.add(levelOf(row, levels), true, failed);
+      row.requests.add(levelOf(row, levels), false, ok);
+      row.requests.add(levelOf(row, levels), true, failed);
+      row.calls += ok + failed;
+      row.failedCalls += failed;
       row.rejectedCalls += rejected;
       this.totalCommands += ok + failed;
     }
+    if (slow !== undefined) for (const { row, argv, usec } of slow) this.ranSlowly(row, argv, origin, usec);
     if (errors !== undefined)
       for (const [name, count] of errors) if (count > 0) this.countErrors(name, count);
   }
 
   /**
-   * Records the commands of an EXEC, each with the duration of the whole transaction. `outcome` is their
+   * Records the commands of an EXEC, each with the latency of the whole transaction. `outcome` is their
    * replies, or the error that prevented them. `from` and `count` allow recording a long transaction in
    * slices.
    */
@@ -151,29 +193,30 @@ export class Stats {
     count = commands.length,
   ): void {
     const { client } = exec.command;
-    const usec = this.usecOf(exec.command);
-    commands.slice(from, from + count).forEach(({ row, argv, db }, at) => {
+    const ms = this.preciseNow() - exec.command.startedAt;
+    commands.slice(from, from + count).forEach(({ row, argv, db, time }, at) => {
       const i = from + at;
       this.totalCommands++;
       client.commandsRun++;
       const failed = typeof outcome === 'string' || isError(outcome[i]);
-      this.count(row, levelOf(row, exec), usec, failed);
+      const command = { row, argv, time: time! };
+      this.requested(command, levelOf(row, exec), ms, failed);
+      this.ran(command, failed, client);
+      exec.command.time.ms += command.time.ms;
       if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
       // MONITOR shows a SELECT with the database that it has selected.
       const shownDb = row.spec.name === 'select' ? (commands[i + 1] ?? client).db : db;
       if (this.monitors.on) this.monitors.tell(row, argv, shownDb, client, this.nowMs());
     });
-    if (from > 0 || !this.mayBeSlow(usec)) return;
-    for (const { row, argv } of commands.slice(0, LOGGED_TOGETHER))
-      this.finishedSlowly(row, argv, client, usec);
   }
 
   /**
    * Records a command that ran inside KV.AT. Only the command's own statistics change, because the client
    * sent just the outer command.
    */
-  finishedWithin(row: CommandRow, level: Level, startedAt: number, failed: boolean): void {
-    this.count(row, level, this.usecOf({ startedAt }), failed);
+  finishedWithin(command: TimedCommand, level: Level, failed: boolean): void {
+    this.requested(command, level, this.preciseNow() - command.startedAt, failed);
+    this.ran(command, failed, command.client);
   }
 
   /** Called every 100 ms. */
@@ -217,29 +260,25 @@ export class Stats {
     this.errors.set(kind, (this.errors.get(kind) ?? 0) + count);
   }
 
-  private usecOf({ startedAt }: Pick<TimedCommand, 'startedAt'>, endedAt = this.preciseNow()): number {
-    return Math.max(0, Math.round((endedAt - startedAt) * 1000));
-  }
-
-  private count(row: CommandRow, level: Level, usec: number, failed: boolean): void {
-    row.ran.add(level, failed);
-    row.usec += usec;
-    row.countDuration(usec);
+  private requested({ row, time }: RunCommand, level: Level, ms: number, failed: boolean): void {
+    row.requests.add(level, failed);
+    row.latencies.add(usecOf(ms));
+    row.waitedUsec += usecOf(ms - time.ms);
   }
 
   private mayBeSlow(usec: number): boolean {
     return usec > 1000 || this.values.slowlogLogSlowerThan < 1000;
   }
 
-  private finishedSlowly(
-    { spec }: CommandRow,
-    argv: readonly string[],
-    client: ClientState,
-    usec: number,
-  ): void {
-    const { slowlogLogSlowerThan, latencyMonitorThreshold } = this.values;
-    if (slowlogLogSlowerThan >= 0 && usec >= slowlogLogSlowerThan && !spec.flags.includes('skip_slowlog')) {
-      this.slowLog.add(argv, usec, client);
+  private isSlow(usec: number): boolean {
+    const { slowlogLogSlowerThan } = this.values;
+    return slowlogLogSlowerThan >= 0 && usec >= slowlogLogSlowerThan;
+  }
+
+  private ranSlowly({ spec }: CommandRow, argv: readonly string[], origin: Origin, usec: number): void {
+    const { latencyMonitorThreshold } = this.values;
+    if (this.isSlow(usec) && !spec.flags.includes('skip_slowlog')) {
+      this.slowLog.add(argv, usec, origin);
       const { slow } = this;
       this.slow = { count: slow.count + 1, usec: slow.usec + usec, mostUsec: Math.max(slow.mostUsec, usec) };
     }

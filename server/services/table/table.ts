@@ -4,7 +4,7 @@ import { CallCounts } from './call-counts.js';
 import { CATEGORIES } from './categories.js';
 import { CommandNames } from './command-names.js';
 import { countedKeys } from './counted-keys.js';
-import { bucketOf, type LatencyHistogram, latencyHistogram } from './latency-histogram.js';
+import { Durations } from './durations.js';
 import type { CommandSpec, KeyRef } from './spec.js';
 import { unknownCommand, unknownSubcommand } from './unknown-command.js';
 
@@ -38,7 +38,11 @@ const INDEPENDENT = new Set(['ping', 'echo', 'time']);
  * case on each lookup.
  */
 const MAX_SPELLINGS = 4096;
-const NO_CALLS: LatencyHistogram = new Float64Array(0);
+/**
+ * Keyless commands that, like searches, work after their handler has returned: between other commands, in the
+ * disk's threads or on other nodes.
+ */
+const IN_BACKGROUND = new Set(['keys', 'scan', 'migrate', 'save', 'debug']);
 
 /** A command or subcommand in the table, with the properties that the hot path needs computed in advance. */
 export class CommandRow {
@@ -84,6 +88,9 @@ export class CommandRow {
   readonly isSplittable: boolean;
   /** True if the command subscribes or unsubscribes. CLIENT REPLY does not turn its replies off. */
   readonly subscribes: boolean;
+  readonly isBlocking: boolean;
+  /** True if the whole time until the reply counts as the command's run time. */
+  readonly worksInBackground: boolean;
   /** Copies of the fields that each call reads. All rows have the same object shape, unlike the specs. */
   readonly name: string;
   readonly overwrites: RowSpec['overwrites'];
@@ -92,14 +99,19 @@ export class CommandRow {
   readonly serial: RowSpec['serial'];
   readonly savesResult: RowSpec['savesResult'];
   readonly subcommands: readonly CommandRow[];
-  /** Counts the calls that were run. */
-  readonly ran = new CallCounts();
+  /** Counts the requests of this node's clients, wherever they ran, and the calls of scripts that ran here. */
+  readonly requests = new CallCounts();
+  /** The times from the start of a client's request to its reply. */
+  readonly latencies = new Durations();
+  /** The part of those for which the command did not run on this node, in microseconds. */
+  waitedUsec = 0;
+  /** The number of calls that ran on this node, for a client of any node. */
+  calls = 0;
+  failedCalls = 0;
   /** The number of calls that were rejected without running. */
   rejectedCalls = 0;
-  /** The total time of all calls, in microseconds. */
-  usec = 0;
-  /** Counts the calls by their duration. It has no buckets until the first call: most commands get none. */
-  histogram = NO_CALLS;
+  /** The times for which calls, or parts of calls, ran on this node. */
+  readonly runTimes = new Durations();
 
   constructor(
     readonly spec: RowSpec,
@@ -133,6 +145,8 @@ export class CommandRow {
     this.joinsBy = spec.fanout ?? spec.gathers;
     this.isSplittable = (this.joinsBy ?? spec.splits) !== undefined;
     this.subscribes = spec.sharedWait === 'subscriptions';
+    this.isBlocking = spec.flags.includes('blocking');
+    this.worksInBackground = IN_BACKGROUND.has(spec.name) || spec.group === 'search' || spec.isQuery === true;
     this.name = spec.name;
     this.overwrites = spec.overwrites;
     this.magnifies = spec.magnifies;
@@ -145,10 +159,6 @@ export class CommandRow {
   /** The name in replies and errors. */
   get shownName(): string {
     return this.spec.isInCapitals ? this.name.toUpperCase() : this.name;
-  }
-
-  get calls(): number {
-    return this.ran.all;
   }
 
   keysOf(argv: readonly string[], db: number): KeyRef[] {
@@ -184,17 +194,11 @@ export class CommandRow {
     return (!this.isWrite || this.reaches) && !hasShortReply;
   }
 
-  /** Counts the duration of one call. This is on the hot path. */
-  countDuration(usec: number): void {
-    if (this.histogram === NO_CALLS) this.histogram = latencyHistogram();
-    this.histogram[bucketOf(usec)]++;
-  }
-
   resetStats(): void {
-    this.ran.reset();
-    this.rejectedCalls = 0;
-    this.usec = 0;
-    this.histogram = NO_CALLS;
+    this.requests.reset();
+    this.latencies.reset();
+    this.runTimes.reset();
+    this.calls = this.failedCalls = this.rejectedCalls = this.waitedUsec = 0;
   }
 
   arityFits(length: number): boolean {

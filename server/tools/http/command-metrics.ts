@@ -20,13 +20,19 @@ export function commandMetrics({ stats }: ServerContext, rows: readonly CommandR
       name: 'ringkv_commands_failed_total',
       type: 'counter',
       help: 'Commands that have ended in an error.',
-      samples: of(({ ran }) => ran.failed),
+      samples: of(({ requests }) => requests.failed),
     },
     {
       name: 'ringkv_commands_rejected_total',
       type: 'counter',
       help: 'Commands that were refused before they ran.',
       samples: of(({ rejectedCalls }) => rejectedCalls),
+    },
+    {
+      name: 'ringkv_command_run_seconds_total',
+      type: 'counter',
+      help: 'Time for which commands ran on this node, for clients of any node, without waiting.',
+      samples: of(({ runTimes }) => runTimes.usec / 1e6),
     },
     {
       name: 'ringkv_errors_total',
@@ -37,8 +43,8 @@ export function commandMetrics({ stats }: ServerContext, rows: readonly CommandR
   ];
 }
 
-function byLevel({ spec, ran }: CommandRow): Sample[] {
-  return [...ran.byLevel()].flatMap(([level, ok, failed]): Sample[] => [
+function byLevel({ spec, requests }: CommandRow): Sample[] {
+  return [...requests.byLevel()].flatMap(([level, ok, failed]): Sample[] => [
     [{ command: spec.name, level, outcome: 'ok' }, ok],
     [{ command: spec.name, level, outcome: 'failed' }, failed],
   ]);

@@ -42,9 +42,10 @@ function totalOf(rows: readonly CommandRow[], kind: Kind) {
   let seconds = 0;
   for (const row of rows) {
     if (!isTimed(row) || kindOf(row) !== kind) continue;
-    seconds += row.usec / 1e6;
-    for (let bucket = 0; bucket < row.histogram.length; bucket++) {
-      const count = row.histogram[bucket];
+    const { usec, histogram } = row.latencies;
+    seconds += usec / 1e6;
+    for (let bucket = 0; bucket < histogram.length; bucket++) {
+      const count = histogram[bucket];
       calls += count;
       if (count > 0) below[Math.ceil(Math.log2(Math.max(1, usecOf(bucket))))] += count;
     }

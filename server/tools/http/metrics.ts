@@ -29,7 +29,9 @@ export class Metrics {
 
   collect(): Metric[] {
     const sections = this.server.infoSections();
-    const rows = [...this.server.table.everyRow()].filter((row) => row.calls + row.rejectedCalls > 0);
+    const rows = [...this.server.table.everyRow()].filter(
+      (row) => row.requests.all + row.rejectedCalls + row.runTimes.usec > 0,
+    );
     return [
       ...fromInfo(sections),
       cpu(),

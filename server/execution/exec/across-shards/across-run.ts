@@ -3,18 +3,19 @@ import { Effect, Failure, TOO_LONG } from '../../../../cluster/rpc/index.js';
 import { all, Declined, type PartToSend, type StepDone } from '../../../../cluster/transactions/index.js';
 import { unpackStrings } from '../../../../storage/values/index.js';
 import { isError, joined, reasonOf } from '../../../protocol/resp/index.js';
-import type { ClientState, ScriptReport } from '../../../services/client/index.js';
+import type { ClientState, QueuedCommand, ScriptReport } from '../../../services/client/index.js';
 import { type KeyUse, splitUses } from '../../../services/tracking/index.js';
-import { decodeAnswer, type ExecAnswer, type ExecRequest, GARBLED } from '../call-codec.js';
+import { decodeAnswer, type ExecAnswer, type ExecRequest, GARBLED, type Sender } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { erases } from '../flush.js';
 import { WALKS_ACROSS_SHARDS } from '../scripts/script-run.js';
+import { noteRun, senderOf } from '../sender.js';
 import { WorkingSet } from '../working-set.js';
 import { type CopiesResult, runOnCopies } from './copies.js';
 import { isUnchanged, unpackPrints } from './fingerprints.js';
 import { inStages } from './flush-stages.js';
 import { encodeBody } from './shard-steps.js';
-import { claimsOf, isGuarded, mayWrite, type ShardPart, Split } from './split.js';
+import { claimsOf, isGuarded, mayWrite, type Piece, type ShardPart, Split } from './split.js';
 
 export type AcrossDone = (answer: ExecAnswer, uses?: readonly KeyUse[]) => void;
 
@@ -40,6 +41,7 @@ export class AcrossRun {
   private readonly onlyReads: boolean;
   /** Set if the trial of a read on copies has shown that the transaction must not run. */
   private refusal: Failure | undefined;
+  private readonly sender: Sender | undefined;
 
   constructor(
     private readonly host: ExecHost,
@@ -57,6 +59,7 @@ export class AcrossRun {
     );
     // A followed import resends a transaction in doubt, and relies on the error of its bookmark.
     if (request.settings.isReplayed) this.split.guardAll();
+    this.sender = senderOf(host.server, request.client);
     this.onlyReads = !request.queued.some(mayWrite);
   }
 
@@ -79,7 +82,7 @@ export class AcrossRun {
     const settings = { ...request.settings, writeLevel: this.onlyReads ? levelOfReads : writeLevel };
     const encoded = parts.map((part) => {
       const { shard, pieces, watches } = part;
-      const queued = pieces.map(({ command }) => command);
+      const queued = pieces.map((piece) => this.commandOf(piece));
       const expects = pieces.flatMap(({ expects }, i) =>
         expects === undefined ? [] : [[i, expects] as const],
       );
@@ -89,7 +92,7 @@ export class AcrossRun {
         return seed || role ? [[i, { ...role, ...(seed && { seed }) }] as const] : [];
       });
       const body = encodeBody({
-        request: { ...request, settings, queued, watches },
+        request: { ...request, settings, queued, watches, sender: this.sender },
         isAtomic,
         expects,
         roles,
@@ -101,6 +104,19 @@ export class AcrossRun {
     if (encoded.every((part) => part !== undefined)) return encoded;
     this.fail(Failure.of(Failure.inReply(TOO_LONG)!.reason, Effect.NotApplied));
     return undefined;
+  }
+
+  /** A piece counts as the call if it is all of its command, and no earlier look has counted it. */
+  private commandOf({ command, whole, role }: Piece): QueuedCommand {
+    const isWhole = this.split.piecesOf(whole).length === 1 && role?.isCopy !== true;
+    const isCall = isWhole && command === this.request.queued[whole] && !command.time?.isCountedElsewhere;
+    return isCall ? command : { ...command, isPart: true };
+  }
+
+  /** Notes the commands that the shards have counted, from their answers to these pieces. */
+  private noteRuns(pieces: readonly Piece[], { outcome }: ExecAnswer): void {
+    if (this.sender === undefined || !Array.isArray(outcome) || outcome.length !== pieces.length) return;
+    for (const [i, piece] of pieces.entries()) noteRun(this.commandOf(piece), outcome[i]);
   }
 
   /** No key has changed between the last of the first looks and the first of the second. */
@@ -133,7 +149,10 @@ export class AcrossRun {
       const again = encoded.map((part, i) => ({ ...part, body: encodeBody({ keys: names[i] })! }));
       all(again, look, (seconds) => {
         const answers = seen.map(([, answer]) => answer);
-        end(() => (this.areUnchanged(seen, seconds) ? this.join(parts, answers) : this.transact()));
+        if (this.areUnchanged(seen, seconds)) return end(() => this.join(parts, answers));
+        for (const [i, { pieces }] of parts.entries())
+          this.noteRuns(pieces, decodeAnswer(splitUses(answers[i]).answer));
+        end(() => this.transact());
       });
     });
   }
@@ -230,6 +249,7 @@ export class AcrossRun {
       if (isFailure(outcome)) return this.fail(this.onlyReads ? outcome : outcome.doubted());
       if (outcome?.length !== pieces.length) return this.fail(GARBLED);
       for (const [k, piece] of pieces.entries()) piece.reply = outcome[k];
+      this.noteRuns(pieces, decoded);
       const scripts = pieces.filter(({ command }) => command.row.isScript);
       for (const [k, report] of (decoded.reports ?? []).entries()) reports.push([scripts[k].whole, report]);
       if (uses !== undefined) allUses = (allUses ?? []).concat(uses);

@@ -30,6 +30,7 @@ import type { KeyRef } from '../../../services/table/index.js';
 import { OTHER_SLOT } from '../atomic-run.js';
 import type { ExecHost } from '../exec-host.js';
 import { erases, runFlush } from '../flush.js';
+import { recordRuns } from '../sender.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { loadedBytes } from '../working-set.js';
 import { encodeCopy } from './copies.js';
@@ -152,6 +153,9 @@ abstract class CommandsStep extends ExecRun {
   }
 
   override finish(failure: Failure | null): void {
+    const replies =
+      failure === null && this.isApplied && Array.isArray(this.outcome) ? this.outcome : 'tried';
+    recordRuns(this.executor.server, this.input, replies);
     if (failure !== null) this.reply(`-${failure.line}\r\n`);
     else if (this.isApplied) super.finish(null);
     else this.reply(this.stepAnswer!);

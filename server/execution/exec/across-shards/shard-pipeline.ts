@@ -117,7 +117,7 @@ export class ShardPipeline {
     const { client, server } = first.command;
     const objection = host.objection(first);
     if (objection !== null) return this.startApart(calls);
-    const queued = calls.map(({ command: { argv, row, db } }) => ({ argv, row, db }));
+    const queued = calls.map((call) => call.asQueued);
     const caller = callerOf(first.command, queued, false);
     const input = {
       client,

@@ -12,7 +12,7 @@ import {
   UnreadablePage,
 } from '../../../../storage/values/index.js';
 import type { Awaited } from '../../../services/call/index.js';
-import { encodeCommand, type Payload, type RemoteSettings } from '../call-codec.js';
+import { encodeVisit, type Payload, type RemoteSettings } from '../call-codec.js';
 import { type CallOwner, CommandCall } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { ExecHost } from '../exec-host.js';
@@ -143,7 +143,7 @@ export class BlockingAttempt extends CommandCall {
   }
 
   override encode(): Payload {
-    return encodeCommand(this.settings, this.command.argv, this.visit);
+    return encodeVisit(this.settings, this.command.argv, this.visit, this.sign());
   }
 
   private mayTake(place: AwaitedKey): boolean {

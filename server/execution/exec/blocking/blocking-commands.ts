@@ -81,11 +81,13 @@ export class BlockingCommands implements BlockingCalls {
           else if (text === OTHER_SLOTS || metSharding(attempt, text)) done(0, VISIT_AGAIN);
           else done(ticket, isError(text) ? text.slice(1, -2) : null, isRerouted);
         });
-        // Restart the timer, so that statistics and the slow log count the work and not the waiting.
+        // Restart the timer, so that the command's latency leaves out the time for which it was blocked.
         command.startedAt = server.preciseNow();
         const { settings } = call;
         const attempt = new BlockingAttempt(this.executor, command, settings, awaited, visit, SELF, owner);
         attempt.command.startedAt = command.startedAt;
+        attempt.command.time = command.time;
+        attempt.isPart = call.isPart;
         attempt.popsFor = client;
         this.send(attempt);
       },
@@ -176,6 +178,7 @@ export class BlockingCommands implements BlockingCalls {
   /** Creates a call that reads the streams without waiting. The caller starts it. */
   private readOf(call: CommandCall, done: ReplyDone): CommandCall {
     const read = this.executor.partOf(call, call.command.argv, done);
+    read.isPart = call.isPart;
     read.command.reply.resp = call.command.reply.resp;
     // Promote the read to a step here, because the executor does not do that for blocking commands.
     if (this.executor.node.ready && becomesStep(this.executor.node, read)) read.promote();

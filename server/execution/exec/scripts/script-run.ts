@@ -236,7 +236,9 @@ export class ScriptRun implements ScriptCalls {
     if (row!.name === 'swapdb') throw new Refusal(SWAPS);
     // The only denial left here is for a SORT pattern. As in Redis, it counts as an error of a command that
     // has run.
+    const begun = this.server.preciseNow();
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
+    this.server.stats.ranInScript(row!, argv, this.server.preciseNow() - begun, this.trace.counts);
     this.atomic.workingSet.expectValues(reply.length, reply.length * COPIES.intoLua);
     if (row!.isWrite) {
       this.checksRoom = false;

@@ -91,7 +91,7 @@ export class ExecAttempt implements LongScript {
       // An attempt may be dropped, so it leaves out the keyless commands, whose effects cannot be undone.
       if (!run.takes(command)) continue;
       run.command = command;
-      const reply = run.fixedReply?.(command) ?? this.runCommand(command);
+      const reply = run.fixedReply?.(command) ?? run.timed(command, () => this.runCommand(command));
       if (reply === undefined) return PAUSED;
       this.script = undefined;
       run.replied?.(command, reply);

@@ -34,6 +34,7 @@ import { mustSaveResult } from '../saved-result.js';
 import { beginAnew, beginTry, repeatTime } from '../scripts/first-key.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import { excessBytes, makeRoom, mayRestartLarge } from '../scripts/script-room.js';
+import { noteRun, senderOf } from '../sender.js';
 import { returnsManyValues, stepBytes, WorkingSet } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 import { isOnOnlyNode, prepareCommit } from './irreversible.js';
@@ -80,6 +81,8 @@ export class ExecRun extends AtomicRun {
   /** True if the client has asked for a linearizable run, which only a cluster has to arrange. */
   private readonly asksForSerial: boolean;
   private sentBytes: number | undefined;
+  /** True once the run has been sent to another node with its client's name. */
+  private isSigned = false;
   /**
    * The outcome of the last attempt. It has replies only for the commands with keys. `NotAtHand` means that
    * the attempt lacked data and had no effect.
@@ -168,12 +171,18 @@ export class ExecRun extends AtomicRun {
   encode(withFirstKey: boolean): Payload {
     const firstKey = withFirstKey ? this.keys.at(0) : undefined;
     const drawn = withFirstKey ? this.needs.draws?.drawn(this.needs.strays > 0) : undefined;
-    return encodeExec({ ...this.request, firstKey, drawn });
+    const sender = senderOf(this.executor.server, this.input.client);
+    this.isSigned = sender !== undefined;
+    return encodeExec({ ...this.request, firstKey, drawn, sender });
   }
 
   answered(text: string): void {
     const { answer, uses } = splitUses(text);
-    this.take(decodeAnswer(answer), uses);
+    const decoded = decodeAnswer(answer);
+    const { outcome } = decoded;
+    if (this.isSigned && Array.isArray(outcome) && outcome.length === this.withKeys.length)
+      for (const [i, reply] of outcome.entries()) noteRun(this.withKeys[i], reply);
+    this.take(decoded, uses);
   }
 
   /** Goes on after the commands of `withKeys` have run on other nodes. */

@@ -44,7 +44,7 @@ export class KeylessCalls {
     for (const [i, command] of run.input.queued.entries()) {
       const { row } = command;
       const isTaken = run.takes(command);
-      if (isTaken) this.replies[i] = withKeys?.[taken++] ?? run.runCommand(command);
+      if (isTaken) this.replies[i] = withKeys?.[taken++] ?? run.timed(command, () => run.runCommand(command));
       hasFlushedScripts ||= row.spec.name === 'script|flush';
       // An EVAL behind a SCRIPT FLUSH leaves its script cached.
       if (hasFlushedScripts && row.isScript && definedBody(command) !== undefined)

@@ -44,7 +44,9 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
   // SORT_RO reads the keys of its patterns too.
   if (call.traceMode === 'reads' && !row.isScript) server.tracking.follow(null);
   const reader = row.spec.readsAs?.(argv);
-  const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
+  const queued = [
+    reader === undefined ? call.asQueued : { ...call.asQueued, row: server.table.named(reader)! },
+  ];
   const caller = callerOf(call.command, queued, call.command.remembered);
   const input = { client, settings, queued, watches: [], caller, call, isForOneNode: isAlone(server) };
   client.scriptsUnderWay++;
@@ -88,8 +90,7 @@ function forCluster({ executor, needs }: ExecRun, input: OwnInput): OwnInput {
 
 /** Starts FLUSHDB or FLUSHALL as a transaction of one command, or else runs its handler. */
 export function startFlush(executor: ExecHost, call: CommandCall): void {
-  const { argv, row, db } = call.command;
-  const queued = [{ argv, row, db }];
+  const queued = [call.asQueued];
   if (!flushesInside(call.command, queued)) return call.runWithoutKeys();
   call.isFannedOut = true;
   startExec(executor, inputOf(call, queued, []), (outcome) => {
@@ -101,8 +102,7 @@ export function startFlush(executor: ExecHost, call: CommandCall): void {
 
 /** Starts a command that names no keys as a transaction of one command, in whose step it runs. */
 export function startAsStep(executor: ExecHost, call: CommandCall): void {
-  const { argv, row, db } = call.command;
-  const input = { ...inputOf(call, [{ argv, row, db }], []), alsoTakes: () => true };
+  const input = { ...inputOf(call, [call.asQueued], []), alsoTakes: () => true };
   startExec(executor, input, (outcome) =>
     outcome instanceof Failure ? call.finish(outcome) : call.answered(outcome![0]),
   );
@@ -120,9 +120,8 @@ export function startTogether(executor: ExecHost, call: CommandCall, queued: Own
 
 /** Starts a command whose keys are in several shards as a transaction of one command. */
 export function startAcross(executor: ExecHost, call: CommandCall): void {
-  const { argv, row, db } = call.command;
   call.isFannedOut = true;
-  startWhole(executor, inputOf(call, [{ argv, row, db }], []), (outcome) => {
+  startWhole(executor, inputOf(call, [call.asQueued], []), (outcome) => {
     if (outcome instanceof Failure) call.finish(outcome);
     else call.answered(outcome![0]);
   });
@@ -152,11 +151,13 @@ export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): 
 function startAlone(
   executor: ExecHost,
   exec: CommandCall,
-  { argv, row, db }: QueuedCommand,
+  { argv, row, db, time }: QueuedCommand,
   done: ReplyDone,
 ): void {
   const part = executor.partOf(exec, argv, done, row);
   part.command.db = db;
+  part.command.time = time ?? part.command.time;
+  part.isPart = time === undefined;
   executor.start(part);
 }
 

@@ -4,12 +4,13 @@ import { parseInt32 } from '../../../protocol/formats/index.js';
 import { Refusal, reasonOf } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import { queryRefusalInMulti } from '../../../services/call/index.js';
-import type {
-  ClientState,
-  ClientTransaction,
-  ExecDone,
-  QueuedCommand,
-  WatchedKey,
+import {
+  type ClientState,
+  type ClientTransaction,
+  type ExecDone,
+  type QueuedCommand,
+  RunTime,
+  type WatchedKey,
 } from '../../../services/client/index.js';
 import type { CommandRow, KeyRef } from '../../../services/table/index.js';
 import type { Queue } from '../call-codec.js';
@@ -128,7 +129,7 @@ export class Transaction implements ClientTransaction {
     const { db } = this;
     const chosen = row.spec.name === 'select' ? (parseInt32(argv[1]) ?? -1) : -1;
     if (chosen >= 0 && chosen < this.executor.server.settings.values.databases) this.db = chosen;
-    return { argv, row, db };
+    return { argv, row, db, time: new RunTime() };
   }
 
   refuse(reason: string): string {
