@@ -37,6 +37,7 @@ import {
   systemClock,
   systemRandom,
   TableFiles,
+  threadTimes,
   unloadedNote,
 } from './process/index.js';
 import { infoSections } from './services/info/index.js';
@@ -107,6 +108,8 @@ export class ServerAssembly {
     this.frontend = this.makeFrontend();
     const { server, listener } = this.frontend;
     this.cluster.node.addPart(new Sampler(server.stats, this.garbage, () => this.frontend.sample()));
+    server.stats.delays.threadTimes = threadTimes;
+    opened.database.engine.onSync = (ms) => server.stats.delays.synced(ms);
     // Admission control would take the ticks of a resting node for late ones.
     this.cluster.node.addPart({ needsTicks: () => settings.values.maxLag <= BEAT_MS });
     const options = this.listenerOptions();

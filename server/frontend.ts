@@ -167,6 +167,15 @@ export class Frontend {
     this.vectorMemory.trim();
   }
 
+  private roundTrips(): ReturnType<ServerContext['roundTrips']> {
+    const { node, gossip } = this.host.cluster;
+    if (!node.ready) return [];
+    return node.topology.peers.flatMap((peer) => {
+      const trip = gossip.roundTrips.of(peer);
+      return trip === undefined ? [] : { to: node.topology.members[peer].clientAddress, ...trip };
+    });
+  }
+
   private adviseClusterPort(): void {
     const { redirects } = this.executor;
     redirects.onRoutesBySlot = ({ address }) => {
@@ -452,6 +461,7 @@ export class Frontend {
       diskTroubles: () => ({ refuses: cluster.store.writeError !== null, damaged: cluster.damaged.open }),
       memberViews: () => cluster.gossip.views(),
       links: host.links,
+      roundTrips: () => this.roundTrips(),
       writeReplicas: (level) => this.executor.writeReplicas(level),
       syncedCopies: new SyncedCopies(node, cluster.store, cluster.deliveries, settings.values, clock),
       keysHere: (db, slot) => records.counts.slot(keyspace.physical[db], slot),

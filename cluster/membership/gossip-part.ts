@@ -17,6 +17,7 @@ import {
   type State,
 } from './member-view.js';
 import type { PeerLoads } from './peer-loads.js';
+import { RoundTrips } from './round-trips.js';
 import { ScriptClaims } from './script-claims.js';
 import type { SlowMembers } from './slow-members.js';
 
@@ -42,6 +43,7 @@ export interface GossipPartOptions extends NodeContext {
 export class GossipPart implements NodePart, Names {
   readonly messages = GOSSIP_MESSAGES;
   readonly scriptClaims: ScriptClaims;
+  readonly roundTrips = new RoundTrips();
   private gossip: Gossip | undefined;
   /** The names of the ring's members and of this node, indexed by member number. */
   private names: (string | undefined)[] = [];
@@ -189,6 +191,7 @@ export class GossipPart implements NodePart, Names {
 
   linkDown(peer: PeerId): void {
     this.gossip?.linkDown(peer);
+    this.roundTrips.forget(peer);
   }
 
   tick(now: number, elapsedMs: number): void {
@@ -228,13 +231,15 @@ export class GossipPart implements NodePart, Names {
     const tookMs = clock.now() - askedAt;
     // If the clock was set back meanwhile, the peer's next calls would look younger than they are.
     if (tookMs >= 0) node.calls.answered(peer, tookMs);
+    this.roundTrips.answered(peer, askedAt, clock.elapsed(), tookMs);
     const objection = clocks.measured(this.nameOf(peer), theirs, askedAt);
     if (objection !== null) transport.drop(peer, objection);
   }
 
   private send(peer: PeerId, message: GossipMessage): boolean {
-    const { transport, loads } = this.options;
+    const { transport, loads, clock } = this.options;
     const out = transport.writer(peer);
+    if (message.kind === 'syn') this.roundTrips.sent(peer, message.clock, clock.elapsed());
     const tellsLoad = message.kind === 'probe-answer';
     return out !== undefined && writeGossip(out, tellsLoad ? { ...message, load: loads.own } : message, this);
   }

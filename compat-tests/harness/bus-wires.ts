@@ -30,6 +30,9 @@ export class BusWires {
   private readonly untold = new Set<Socket>();
   private readonly severed = new Set<string>();
 
+  /** All bytes arrive so many ms late. Set it only once, or later bytes could overtake. */
+  delayMs = 0;
+
   /** `nodeIds`: in hex, by number of the node. */
   constructor(private readonly nodeIds: readonly string[]) {}
 
@@ -109,7 +112,8 @@ export class BusWires {
     for (const lane of lanes) {
       lane.from.on('data', (bytes) => {
         this.carried += bytes.length;
-        if (!lane.to.write(bytes)) lane.from.pause();
+        if (this.delayMs > 0) setTimeout(() => lane.to.writable && lane.to.write(bytes), this.delayMs);
+        else if (!lane.to.write(bytes)) lane.from.pause();
       });
       lane.to.on('drain', () => this.regulate(lane));
       lane.from.on('close', () => {

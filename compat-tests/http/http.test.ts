@@ -339,6 +339,7 @@ describe('the HTTP port', () => {
     const latency = /^ringkv_command_latency_seconds\{kind="write",quantile="0.999"\} 0?\.?\d*[1-9]/m;
     const metrics = async () => (await fetch(`${url}/metrics`)).text();
     await expect.poll(metrics, { timeout: 20_000 }).toMatch(latency);
+    await expect.poll(metrics).toMatch(/^ringkv_disk_sync_seconds_count [1-9]/m);
     expect(text).not.toMatch(/NaN|undefined/);
   });
 

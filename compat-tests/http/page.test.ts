@@ -38,6 +38,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
   it('says that all is well, on a phone too, and lets the keyboard pick a node', async () => {
     await page.says(/All is well\s+All 3 nodes are up.*Dynamo mode\s*Each key is on 3 of 3/s);
     expect(await page.value('document.body.innerText')).not.toMatch(/Weaker guarantees|across shards/);
+    await page.says(/What writes wait for\s+127\S+ sync .*, round trip [\d.]+ ms to 127/i);
     for (const width of [390, 1280]) {
       await page.show({ ...LAPTOP, width });
       await expect.poll(() => page.value('document.documentElement.scrollWidth')).toBe(width);

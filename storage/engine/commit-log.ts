@@ -52,6 +52,8 @@ export class CommitLog {
   /** The active file, to which new frames are appended. */
   private file: LogFile;
   private other: LogFile;
+  /** Called with the duration of each sync that has succeeded, in ms. */
+  onSync: (ms: number) => void = () => {};
   private turnedAt = Number.NEGATIVE_INFINITY;
   private readonly stalls = new AppendStalls();
   /**
@@ -144,9 +146,12 @@ export class CommitLog {
     };
     if (this.isBroken) return this.clock.defer(() => end(new Error(NOT_SYNCED)));
     const { appends } = this;
+    const began = this.clock.elapsed();
     this.syncFiles((error) => {
-      if (error === null) this.syncedAppends = appends;
-      else this.isBroken = true;
+      if (error === null) {
+        this.syncedAppends = appends;
+        this.onSync(this.clock.elapsed() - began);
+      } else this.isBroken = true;
       end(error);
     });
   }

@@ -36,6 +36,8 @@ export interface DiskOptions extends Partial<RocksOptions> {
 export class DiskEngine extends LoggedEngine {
   /** Called with the size of each batch, before it is logged. */
   onWrite: (bytes: number) => void = () => {};
+  /** See `CommitLog.onSync`. */
+  onSync: (ms: number) => void = () => {};
   private readonly rocks: RocksEngine;
   private merging: Promise<Error | null> | null = null;
   private isClosing = false;
@@ -48,7 +50,11 @@ export class DiskEngine extends LoggedEngine {
     const rocks = new RocksEngine(location, options, watch);
     const sizes = options.keepsRowsWhole ? { aboveBytes: Infinity, partBytes: Infinity } : undefined;
     const longRows = new SplittingEngine(rocks, SYSTEM_CLOCK.defer, sizes);
-    super(longRows, () => new CommitLog(openLogFiles(location), options.commitLog));
+    super(longRows, () => {
+      const log = new CommitLog(openLogFiles(location), options.commitLog);
+      log.onSync = (ms) => this.onSync(ms);
+      return log;
+    });
     this.rocks = rocks;
   }
 

@@ -1,7 +1,9 @@
 import { time } from '../../protocol/formats/index.js';
 import { beforeNul } from '../../protocol/resp/index.js';
-import type { ServerCommandSpec } from '../../services/call/index.js';
+import type { ServerCommandSpec, ServerContext } from '../../services/call/index.js';
 import { container, helpRow } from '../../services/call/index.js';
+import { reportOf } from '../../services/info/index.js';
+import { delaysIn, slownessReport } from '../../services/observe/index.js';
 import { type CommandRow, NO_KEYS, redisBuckets } from '../../services/table/index.js';
 
 const COMMON = {
@@ -46,20 +48,32 @@ const doctor: ServerCommandSpec = {
   ...COMMON,
   name: 'latency|doctor',
   arity: 2,
-  summary: 'Sums up the recorded delays in words',
-  complexity: 'O(1)',
+  summary: 'Names the likeliest cause of slowness in the cluster',
+  complexity: 'O(N) for N nodes',
   syntax: 'LATENCY DOCTOR',
-  run({ reply, server }) {
-    const lines = [...server.stats.latency.events].map(([name, { samples, max }]) => {
-      const mean = Math.round(samples.reduce((sum, { ms }) => sum + ms, 0) / samples.length);
-      return `${name}: samples ${samples.length}, mean ${mean} ms, worst ${max} ms.`;
-    });
-    if (lines.length > 0) lines.push('SLOWLOG GET names the commands.');
-    else if (server.settings.values.latencyMonitorThreshold > 0) lines.push('No delay has been recorded.');
-    else lines.push('Delays are not recorded: set latency-monitor-threshold.');
-    reply.verbatim('txt', `${lines.join('\n')}\n`);
+  run(call) {
+    const { server } = call;
+    const late = call.later();
+    const answer = (reports: Parameters<typeof delaysIn>[0]): void => {
+      const lines = [...slownessReport(delaysIn(reports)), '', ...eventLines(server)];
+      late.reply.verbatim('txt', `${lines.join('\n')}\n`);
+      late.done();
+    };
+    if (server.topology() === null) answer([reportOf(server)]);
+    else server.reports(answer);
   },
 };
+
+function eventLines({ stats, settings }: ServerContext): string[] {
+  const lines = [...stats.latency.events].map(([name, { samples, max }]) => {
+    const mean = Math.round(samples.reduce((sum, { ms }) => sum + ms, 0) / samples.length);
+    return `${name}: samples ${samples.length}, mean ${mean} ms, worst ${max} ms.`;
+  });
+  if (lines.length > 0) return ['Earlier delays on this node, whose commands are in SLOWLOG GET:', ...lines];
+  if (settings.values.latencyMonitorThreshold > 0)
+    return ['No earlier delay has been recorded on this node.'];
+  return ['To record earlier delays too, set latency-monitor-threshold.'];
+}
 
 /** The length of the longest bar of LATENCY GRAPH, in characters. */
 const BAR_WIDTH = 40;
@@ -133,7 +147,7 @@ function withSubcommands(row: CommandRow): CommandRow[] {
 
 const help = helpRow('latency', '2.8.13', [
   'DOCTOR',
-  '    Sum up the recorded delays.',
+  '    Name the likeliest cause of slowness, and sum up the recorded delays.',
   'GRAPH <event>',
   '    Draw the recorded delays of the <event> class.',
   'HISTORY <event>',

@@ -22,7 +22,7 @@ import type { DenialLog, Rights, Users } from '../acl/index.js';
 import type { Census, ClientState, RunTime } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
 import type { VectorMemory } from '../nearest/index.js';
-import type { NodeReport, Stats } from '../observe/index.js';
+import type { Link, NodeReport, Stats } from '../observe/index.js';
 import type { ConflictPolicies } from '../policies/index.js';
 import type { Subscribers } from '../pubsub/index.js';
 import type { Queries, Query } from '../queries/index.js';
@@ -209,6 +209,8 @@ export interface ServerContext {
   /**
    * The INFO fields of parts that commands cannot reach (storage, cluster, cache), by section and field name.
    */
+  /** The round trips to the connected peers, in the order of their numbers. */
+  roundTrips(): Link[];
   infoSections(): Readonly<Record<string, Readonly<Record<string, string | number>>>>;
   /** A monotonic time in fractional ms, for measuring latencies. */
   preciseNow(): number;

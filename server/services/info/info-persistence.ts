@@ -38,6 +38,7 @@ export function persistence(
   diskFigures: InfoFields,
 ): InfoFields {
   const { diskBytes, details } = engine.stats();
+  const { delays } = server.stats;
   return {
     loading: server.origin.isLoading ? 1 : 0,
     async_loading: 0,
@@ -49,6 +50,9 @@ export function persistence(
     aof_current_size: diskBytes,
     aof_buffer_length: store.gatheringBytes,
     appendfsync: server.settings.values.appendfsync,
+    disk_syncs: delays.syncCount,
+    disk_syncs_usec: Math.round(delays.syncMs * 1000),
+    disk_sync_recent_usec: Math.round(delays.figures.syncs.ms * 1000),
     disk_bytes: diskBytes,
     ...diskFigures,
     disk_full: Number(server.fullDisks.isOwnFull),

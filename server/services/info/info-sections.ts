@@ -20,7 +20,7 @@ import type { HintStore, LiveCounts, Quarantine } from '../../../storage/indexes
 import type { RecordStore } from '../../../storage/records/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
-import type { ServerContext } from '../call/index.js';
+import { endpoint, type ServerContext } from '../call/index.js';
 import { percentile } from '../table/index.js';
 import type { InfoFields } from './info-fields.js';
 import { memory } from './info-memory.js';
@@ -71,7 +71,7 @@ export function infoSections(sources: InfoSources): InfoSections {
     Persistence: () => persistence(sources.server, sources.engine, sources.store, sources.diskFigures()),
     Stats: () => stats(sources),
     Replication: () => replication(sources.server),
-    CPU: cpu,
+    CPU: () => cpu(sources),
     ...(sources.tls && { TLS: () => sources.tls! }),
     Modules: () => moduleFields(sources.server),
     Commandstats: () => commandStats(sources),
@@ -212,7 +212,8 @@ function stats({ server, sweeper, transport }: InfoSources): InfoFields {
   };
 }
 
-function cpu(): InfoFields {
+function cpu({ server }: InfoSources): InfoFields {
+  const { busy, starved } = server.stats.delays.figures;
   const { system, user } = process.cpuUsage();
   return {
     used_cpu_sys: (system / 1e6).toFixed(6),
@@ -220,6 +221,8 @@ function cpu(): InfoFields {
     // A serving node starts no processes.
     used_cpu_sys_children: '0.000000',
     used_cpu_user_children: '0.000000',
+    main_thread_busy_ratio: busy.toFixed(2),
+    main_thread_starved_ratio: starved.toFixed(2),
   };
 }
 
@@ -365,7 +368,17 @@ function ringkv({
     ...prefixed('bulk_expiry', expiryCollector.counters),
     ...(node.ready ? prefixed('repair', repair.totals()) : {}),
     ...prefixed('bus', transport),
+    ...peers(server),
   };
+}
+
+function peers(server: ServerContext): InfoFields {
+  const fields: Record<string, string> = {};
+  for (const [i, { to, ms }] of server.roundTrips().entries()) {
+    const { host, port } = endpoint(to);
+    fields[`peer${i}`] = `ip=${host},port=${port},round_trip_usec=${Math.round(ms * 1000)}`;
+  }
+  return fields;
 }
 
 function keyspace({ counts, server }: InfoSources): InfoFields {

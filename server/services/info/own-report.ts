@@ -14,6 +14,7 @@ export function reportOf(server: ServerContext): NodeReport {
     read: workOf(server, 'read'),
     write: workOf(server, 'write'),
     transactions: server.stats.transactions.load,
+    delays: delaysOf(server),
     clients: server.clients.size,
     memoryBytes: process.memoryUsage.rss(),
     diskSize: blocks * bsize,
@@ -34,6 +35,12 @@ export function reportOf(server: ServerContext): NodeReport {
       isUnderWay: server.memory.isEvicting,
     },
   };
+}
+
+function delaysOf(server: ServerContext): NodeReport['delays'] {
+  const topology = server.topology();
+  const address = topology?.members[topology.self].clientAddress ?? 'this node';
+  return { ...server.stats.delays.figures, address, links: server.roundTrips() };
 }
 
 function workOf({ stats }: ServerContext, kind: 'read' | 'write'): NodeReport['read'] {

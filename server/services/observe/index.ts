@@ -3,10 +3,12 @@
 export { BackoffLog } from './backoff-log.js';
 export { makeLogger } from './logger.js';
 export { scriptLine } from './monitors.js';
-export { askReports, type NodeReport, REPORT, summed } from './node-report.js';
+export { askReports, delaysIn, type NodeReport, REPORT, summed } from './node-report.js';
+export type { ThreadTimes } from './recent-delays.js';
 export { isTimed, KINDS, type Kind, kindOf, percentilesMs } from './recent-load.js';
 export { jointLoad } from './recent-transactions.js';
 export { ScriptCounts } from './script-counts.js';
 export type { Origin } from './slow-log.js';
+export { causesOfSlowness, type Link, slownessReport } from './slowness.js';
 export { type RunCommand, Stats } from './stats.js';
 export { heapSpaces } from './used-memory.js';

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Peers } from '../../../cluster/rpc/index.js';
 import { type LatencyHistogram, latencyHistogram } from '../table/index.js';
+import type { NodeDelays } from './slowness.js';
 
 /**
  * How long to wait for members' reports, in ms. Slower members are left out, so that they do not delay the
@@ -23,6 +24,19 @@ const count = z.number().nonnegative();
  */
 const work = z.object({ perSecond: count, histogram: z.array(count) });
 
+/** See `NodeDelays`. */
+const delays = z.object({
+  address: z.string(),
+  spanMs: count,
+  syncs: z.object({ count, ms: count, leastMs: count }),
+  busy: count,
+  starved: count,
+  commands: z
+    .array(z.object({ name: z.string(), count, ms: count, longestMs: count, isInBackground: z.boolean() }))
+    .readonly(),
+  links: z.array(z.object({ to: z.string(), ms: count, leastMs: count })).readonly(),
+});
+
 /**
  * The schema of a node's report about itself. Newer versions may add fields, but existing fields must not
  * change.
@@ -32,6 +46,8 @@ const nodeReport = z.object({
   write: work,
   /** Releases before 0.38 do not report it. */
   transactions: z.object({ perSecond: count, wait: count, givenUp: count }).optional(),
+  /** Releases before 0.40 do not report them. */
+  delays: delays.optional(),
   clients: count,
   memoryBytes: count,
   diskSize: count,
@@ -88,6 +104,10 @@ export function askReports(
       reports[peer] = parseReport(answer);
       if (--left === 0) finish();
     });
+}
+
+export function delaysIn(reports: readonly (NodeReport | undefined)[]): NodeDelays[] {
+  return reports.flatMap((report) => report?.delays ?? []);
 }
 
 /** Adds up histograms that are given as flat lists of bucket index and count. */

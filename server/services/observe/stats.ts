@@ -7,6 +7,7 @@ import { LatencyEvents } from './latency-events.js';
 import { Monitors } from './monitors.js';
 import { Rate } from './rate.js';
 import { ReadyChecks } from './ready-checks.js';
+import { RecentDelays } from './recent-delays.js';
 import { RecentLoad } from './recent-load.js';
 import { RecentTransactions } from './recent-transactions.js';
 import { errorName, type ScriptCounts } from './script-counts.js';
@@ -18,6 +19,9 @@ import { MemoryGauge, usedMemory } from './used-memory.js';
  * has taken effect.
  */
 const SLOW_CALLS_MAX = 128;
+
+/** A longer run may count for LATENCY, whose thresholds are in whole ms. */
+const LONG_USEC = 1000;
 
 /**
  * The most distinct error names that are counted, because scripts can invent names. Further names count as
@@ -96,6 +100,7 @@ export class Stats {
   readonly readyChecks: ReadyChecks;
   readonly monitors = new Monitors();
   readonly recent = new RecentLoad();
+  readonly delays = new RecentDelays();
   readonly transactions = new RecentTransactions();
   readonly commandRate = new Rate();
   /** The bytes per second received from clients. `outputRate` measures the bytes sent. */
@@ -223,6 +228,7 @@ export class Stats {
   sample(table: CommandTable, liveBytes: number): void {
     const now = this.preciseNow();
     this.recent.sample(table, now);
+    this.delays.sample(now);
     this.commandRate.sample(this.totalCommands, now);
     this.inputRate.sample(this.netIn, now);
     this.outputRate.sample(this.netOut, now);
@@ -267,7 +273,7 @@ export class Stats {
   }
 
   private mayBeSlow(usec: number): boolean {
-    return usec > 1000 || this.values.slowlogLogSlowerThan < 1000;
+    return usec > LONG_USEC || this.isSlow(usec);
   }
 
   private isSlow(usec: number): boolean {
@@ -275,9 +281,12 @@ export class Stats {
     return slowlogLogSlowerThan >= 0 && usec >= slowlogLogSlowerThan;
   }
 
-  private ranSlowly({ spec }: CommandRow, argv: readonly string[], origin: Origin, usec: number): void {
+  private ranSlowly(row: CommandRow, argv: readonly string[], origin: Origin, usec: number): void {
+    const { spec } = row;
     const { latencyMonitorThreshold } = this.values;
-    if (this.isSlow(usec) && !spec.flags.includes('skip_slowlog')) {
+    const isLogged = !spec.flags.includes('skip_slowlog');
+    if (usec > LONG_USEC && isLogged) this.delays.ranLong(row, usec / 1000);
+    if (this.isSlow(usec) && isLogged) {
       this.slowLog.add(argv, usec, origin);
       const { slow } = this;
       this.slow = { count: slow.count + 1, usec: slow.usec + usec, mostUsec: Math.max(slow.mostUsec, usec) };

@@ -5,6 +5,7 @@ export { ABSENT_COMMANDS, isAbsent } from './absent-commands.js';
 export { categoriesOf } from './categories.js';
 export { CollectionView, memoryOfAll, NO_ELEMENTS } from './collection-view.js';
 export { countedKeys } from './counted-keys.js';
+export { Durations } from './durations.js';
 export {
   ahead,
   among,

@@ -191,7 +191,7 @@ const clocks: Rule = ({ members }) => {
  * Reports the member with the highest p99 latency above `LATE_MS`. The alert `RingKVSlow` uses the same
  * threshold.
  */
-const late: Rule = ({ members }) => {
+const late: Rule = ({ members, slowness: [cause] = [] }) => {
   const busy = members.flatMap((member) =>
     [member.report?.read, member.report?.write]
       .filter((work) => work !== undefined && work.perSecond >= LEAST_PER_SECOND && work.p99 > LATE_MS)
@@ -202,10 +202,13 @@ const late: Rule = ({ members }) => {
   return {
     gravity: 'info',
     title: `Slow requests: 1 in 100 on ${member.address} takes ${Math.round(p99)} ms or longer`,
-    text: 'Some commands are expensive, or a CPU, a disk or the network is overloaded. Check the slow log.',
+    text:
+      cause === undefined
+        ? 'Some commands are expensive, or a CPU, a disk or the network is overloaded. Check the slow log of each node.'
+        : `The likeliest cause is ${cause.text}. ${cause.remedy}`,
     commands: [
       `redis-cli ${redisCli(member)} slowlog get 10`,
-      `redis-cli ${redisCli(member)} latency latest`,
+      `redis-cli ${redisCli(member)} latency doctor`,
     ],
   };
 };

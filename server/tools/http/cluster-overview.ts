@@ -1,7 +1,14 @@
 import { SLOTS, shardLeaders } from '../../../cluster/ring/index.js';
 import { decoded } from '../../protocol/link/index.js';
 import type { ServerContext } from '../../services/call/index.js';
-import { jointLoad, type NodeReport, percentilesMs, summed } from '../../services/observe/index.js';
+import {
+  causesOfSlowness,
+  delaysIn,
+  jointLoad,
+  type NodeReport,
+  percentilesMs,
+  summed,
+} from '../../services/observe/index.js';
 import { type MemberRow, type RingView, ringView } from '../operator/index.js';
 import { type ClusterView, GRAVITIES, type HintView, type MemberView, type WorkView } from '../page/index.js';
 import { adviceOn } from './advice.js';
@@ -65,6 +72,7 @@ export class ClusterOverview {
       hints: hintsOf(told).map((hint) => ({ ...hint, member: calledIn(ring, hint.member) })),
       repair: this.repairOf(ring, reports),
       hotKeys: hot,
+      slowness: causesOfSlowness(delaysIn(reports)),
     };
     const advice = adviceOn(facts);
     const gravity = Math.max(0, ...advice.map((one) => GRAVITIES.indexOf(one.gravity)));
@@ -141,8 +149,9 @@ function calledIn({ members }: RingView, name: string): string {
 
 function reportOf(report: NodeReport | undefined): MemberView['report'] {
   if (report === undefined) return null;
-  const { hints: _, repair: __, read, write, ...own } = report;
-  return { ...own, read: workOf([read]), write: workOf([write]) };
+  const { hints: _, repair: __, read, write, delays, ...own } = report;
+  const roundTrips = delays && Object.fromEntries(delays.links.map(({ to, ms }) => [to, ms]));
+  return { ...own, read: workOf([read]), write: workOf([write]), sync: delays?.syncs.ms, roundTrips };
 }
 
 function workOf(all: readonly NodeReport['read'][]): WorkView {

@@ -2,6 +2,7 @@ import { statfsSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { ServerContext } from '../../services/call/index.js';
 import { commandMetrics } from './command-metrics.js';
+import { delayMetrics } from './delay-metrics.js';
 import { durations } from './duration-metrics.js';
 import type { Metric, Sample } from './exposition.js';
 import { fromInfo, rocksLevels } from './info-metrics.js';
@@ -37,6 +38,7 @@ export class Metrics {
       cpu(),
       ...this.disk(),
       ...this.eventLoop(),
+      ...delayMetrics(this.server),
       ...rocksLevels(sections['Persistence']),
       ...memberMetrics(this.server),
       ...commandMetrics(this.server, rows),

@@ -10,12 +10,18 @@ import { ringText, statusText, toleranceText } from './tables.js';
 
 /** Runs `ringkv status`. */
 export function showStatus(options: OperatorOptions): Promise<void> {
-  return show(options, statusText);
+  return show(options, async (view, watch) => {
+    const slowness = await watch.slowness();
+    if (options.json) return JSON.stringify({ ...view, slowness });
+    const cause =
+      slowness === undefined ? '' : `\n\nIf requests are slow, the likeliest cause is ${slowness}`;
+    return statusText(view) + cause;
+  });
 }
 
 /** Runs `ringkv ring`. */
 export function showRing(options: OperatorOptions): Promise<void> {
-  return show(options, ringText);
+  return show(options, (view) => (options.json ? JSON.stringify(view) : ringText(view)));
 }
 
 /** Runs `ringkv leave`. If `node` is undefined, the contacted node itself leaves. */
@@ -141,11 +147,14 @@ function memberOf(view: RingView, text: string): RingView['members'][number] | u
   );
 }
 
-async function show(options: OperatorOptions, text: (view: RingView) => string): Promise<void> {
+async function show(
+  options: OperatorOptions,
+  text: (view: RingView, watch: RingWatch) => string | Promise<string>,
+): Promise<void> {
   await told(async () => {
     const watch = new RingWatch(options);
-    const view = await watch.look();
+    const shown = await text(await watch.look(), watch);
     watch.close();
-    say(options.json ? JSON.stringify(view) : text(view));
+    say(shown);
   });
 }

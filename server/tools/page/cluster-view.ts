@@ -26,6 +26,8 @@ export interface ClusterView {
   readonly hints: readonly HintView[];
   readonly repair: RepairView;
   readonly hotKeys: readonly HotKeyView[];
+  /** What has delayed requests in the last few seconds, the likeliest cause first. */
+  readonly slowness?: readonly { readonly kind: string; readonly text: string; readonly remedy: string }[];
 }
 
 export const GRAVITIES = ['ok', 'info', 'warning', 'critical'] as const;
@@ -149,6 +151,10 @@ export interface MemberReport {
   readonly read: WorkView;
   readonly write: WorkView;
   readonly transactions?: TransactionsView | undefined;
+  /** The median time of a recent sync, or 0 if there was none. Releases before 0.40 report neither. */
+  readonly sync?: number | undefined;
+  /** The round trip to each connected member, by its address. */
+  readonly roundTrips?: Readonly<Record<string, number>> | undefined;
   readonly clients: number;
   readonly memoryBytes: number;
   readonly diskSize: number;

@@ -1,5 +1,6 @@
 import { h, type JSX, render } from 'preact';
 import { charts } from './charts.js';
+import { delays } from './delays.js';
 import { hotKeys } from './hot-keys.js';
 import { layoutOf } from './layout.js';
 import { follow, type Live } from './live.js';
@@ -42,6 +43,7 @@ function page({ view, looks, failure }: Live): JSX.Element {
       ]),
     ]),
     memberTable(members, ring.shardLeaders.length, index, pick),
+    delays(view),
     h('div', { class: 'pair' }, [underWay(view, looks), hotKeys(view.hotKeys)]),
   ]);
 }

@@ -17,7 +17,7 @@ const REPORTS = new RegExp(
   `^(${[
     'info|echo|ping|lolwut|command(\\|.*)?|.*\\|help|config\\|get|slowlog\\|get',
     'client\\|(list|info|getname)|acl\\|(list|users|getuser|cat)|function\\|(list|dump)',
-    'latency\\|(doctor|graph|history|latest|histogram)|memory\\|(doctor|stats|malloc-stats)',
+    'latency\\|(graph|history|latest|histogram)|memory\\|(doctor|stats|malloc-stats)',
     'cluster\\|(info|nodes|slots|shards|replicas|slaves|links)',
   ].join('|')})$`,
 );

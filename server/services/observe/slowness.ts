@@ -1,0 +1,154 @@
+// Judges why a cluster is slow, from the figures that its nodes report. A busy main thread lengthens the syncs
+// and round trips that it measures, and a starved one lengthens its commands, so no figure is judged alone.
+
+import type { Delays, LongRuns } from './recent-delays.js';
+
+/** A node's round trip to a peer, in ms: the median of the latest ones, and the shortest. */
+export interface Link {
+  readonly to: string;
+  readonly ms: number;
+  readonly leastMs: number;
+}
+
+export interface NodeDelays extends Delays {
+  /** The address that clients connect to. */
+  readonly address: string;
+  readonly links: readonly Link[];
+}
+
+export interface Cause {
+  readonly kind: 'command' | 'disk' | 'link' | 'processor';
+  /** A phrase that names the cause, its node and its figure. */
+  readonly text: string;
+  readonly remedy: string;
+}
+
+interface Suspect extends Cause {
+  /** Of two suspects of one kind, the one with more weight is named. Except for a processor, it is in ms. */
+  readonly weight: number;
+}
+
+/** A sync or a round trip of this many ms takes longer than all other work for a write. */
+const DELAY_MS = 2;
+/** A disk or a link whose best time is this many ms outweighs a full processor. */
+const GREAT_DELAY_MS = 10;
+/** Fewer syncs say nothing about a disk. */
+const SYNCS_MIN = 3;
+/** A command is a cause if its long runs take this share of a node's time. */
+const COMMAND_SHARE = 0.1;
+/** One run of this many ms is a cause by itself. The first run of a command may take half as long. */
+const COMMAND_STALL_MS = 250;
+/** The time of a command in the background includes waiting, so it must be long, and many round trips. */
+const BACKGROUND = { ms: 50, roundTrips: 10 };
+/** A processor is full if a main thread is busy, or waits for a processor, for this share of the time. */
+const FULL = { busy: 0.9, starved: 0.25 };
+
+/** Returns the causes of slowness, the likeliest first, with at most one of each kind. */
+export function causesOfSlowness(nodes: readonly NodeDelays[]): Cause[] {
+  const processor = worst(nodes.flatMap(fullProcessor));
+  const command = worst(nodes.flatMap((node) => node.commands.flatMap((runs) => longCommand(node, runs))));
+  const isStrained = processor.length + command.length > 0;
+  const waits = [worst(nodes.flatMap((node) => slowDisk(node, isStrained))), worst(nodes.flatMap(slowLinks))]
+    .flat()
+    .sort((a, b) => b.weight - a.weight);
+  const great = waits.filter(({ weight }) => weight >= GREAT_DELAY_MS);
+  // A command that fills the thread explains the full processor.
+  const strain = command.length > 0 ? command : processor;
+  const isCommandFirst = command.some(({ weight }) => weight >= (great[0]?.weight ?? 0));
+  const ranked = isCommandFirst ? [...strain, ...waits] : [...great, ...strain, ...waits.slice(great.length)];
+  return ranked.map(({ kind, text, remedy }) => ({ kind, text, remedy }));
+}
+
+function worst(suspects: readonly Suspect[]): Suspect[] {
+  return suspects.toSorted((a, b) => b.weight - a.weight).slice(0, 1);
+}
+
+function longCommand(node: NodeDelays, { name, count, ms, longestMs, isInBackground }: LongRuns): Suspect[] {
+  const share = ms / node.spanMs;
+  const meanMs = ms / count;
+  // A run also lasts while its thread waits for a processor.
+  const ownShare = share - node.starved;
+  if (ownShare < COMMAND_SHARE && (ownShare <= 0 || longestMs < COMMAND_STALL_MS)) return [];
+  const roundTripMs = Math.max(0, ...node.links.map(({ leastMs }) => leastMs));
+  if (isInBackground && meanMs < Math.max(BACKGROUND.ms, BACKGROUND.roundTrips * roundTripMs)) return [];
+  const runs = count === 1 ? `once, for ${time(ms)}` : `${count} times, for up to ${time(longestMs)} each`;
+  return [
+    {
+      kind: 'command',
+      text: `a command. ${name.toUpperCase().replace('|', ' ')} ran on ${node.address} ${runs}`,
+      remedy: `SLOWLOG GET on ${node.address} shows its arguments and its client. Make it cheaper, or send it less often.`,
+      // About the mean delay of other requests, in ms. A command in the background may be a victim.
+      weight: isInBackground ? 0 : Math.min(1, share) * longestMs,
+    },
+  ];
+}
+
+function fullProcessor({ address, busy, starved }: NodeDelays): Suspect[] {
+  if (starved >= FULL.starved)
+    return [
+      {
+        kind: 'processor',
+        text: `a full processor. ${address} waits for a processor ${percent(starved)} of the time`,
+        remedy:
+          'Look for other busy programs on its machine, and for a CPU limit of its container. Give it more cores.',
+        weight: 1 + starved,
+      },
+    ];
+  if (busy < FULL.busy) return [];
+  return [
+    {
+      kind: 'processor',
+      text: `a full processor. The main thread of ${address} is busy ${percent(busy)} of the time`,
+      remedy: `INFO commandstats on ${address} shows the work. Reduce the load, use a faster processor, or add shards.`,
+      weight: busy,
+    },
+  ];
+}
+
+/** Under strain only the shortest sync tells of the disk: the others have waited for the thread too. */
+function slowDisk({ address, syncs }: NodeDelays, isStrained: boolean): Suspect[] {
+  const weight = isStrained ? syncs.leastMs : syncs.ms;
+  if (syncs.count < SYNCS_MIN || weight < DELAY_MS) return [];
+  const remedy =
+    'Writes wait for the disks of a majority. Look for other programs that use this disk, or use a faster one.';
+  return [{ kind: 'disk', text: `a disk. A sync takes ${time(syncs.ms)} on ${address}`, remedy, weight }];
+}
+
+/** There are few round trips to go by, so even the shortest must be slow. */
+function slowLinks({ address, links }: NodeDelays): Suspect[] {
+  return links
+    .filter(({ leastMs }) => leastMs >= DELAY_MS)
+    .map(({ to, ms, leastMs }) => ({
+      kind: 'link',
+      text: `a link. A round trip from ${address} to ${to} takes ${time(ms)}`,
+      remedy:
+        'Writes wait for a round trip to a majority. Check the network between these nodes, or move them closer.',
+      weight: leastMs,
+    }));
+}
+
+/** Returns the text of LATENCY DOCTOR. `ringkv status` repeats its first line if that names a cause. */
+export function slownessReport(nodes: readonly NodeDelays[]): string[] {
+  const [first, ...others] = causesOfSlowness(nodes);
+  const verdict =
+    first === undefined
+      ? ['No command, disk, link or processor has delayed requests in the last few seconds.']
+      : [
+          `Likeliest cause of slowness: ${first.text}.`,
+          first.remedy,
+          ...others.map(({ text }) => `Also: ${text}.`),
+        ];
+  return [...verdict, '', ...nodes.map(figuresOf)];
+}
+
+function figuresOf({ address, syncs, busy, starved, links }: NodeDelays): string {
+  const figures = [
+    syncs.count === 0 ? 'no syncs' : `sync ${time(syncs.ms)}`,
+    `main thread ${percent(busy)} busy and ${percent(starved)} waiting for a processor`,
+    ...links.map(({ to, ms }) => `round trip to ${to} ${time(ms)}`),
+  ];
+  return `${address}: ${figures.join(', ')}.`;
+}
+
+const time = (ms: number): string => `${ms.toFixed(ms < 1 ? 2 : ms < 10 ? 1 : 0)} ms`;
+const percent = (share: number): string => `${Math.round(share * 100)} %`;
