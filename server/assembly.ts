@@ -40,7 +40,7 @@ import {
   threadTimes,
   unloadedNote,
 } from './process/index.js';
-import { infoSections } from './services/info/index.js';
+import { DiskFigures, type InfoSources, infoSections } from './services/info/index.js';
 import type { ConflictPolicies, PolicyWatch } from './services/policies/index.js';
 import { heapGrowthWithin, memoryLimitOf, rowCacheBytes, type Settings } from './settings/config/index.js';
 import { LOOK_EVERY_MS, type openCertificates } from './settings/tls/index.js';
@@ -83,6 +83,7 @@ export class ServerAssembly {
   private readonly limitedLog: RateLimitedLog;
   readonly cluster: Assembly;
   private readonly frontend: Frontend;
+  private infoSources: InfoSources | undefined;
   private readonly disk: DiskWatch;
   private readonly garbage: Garbage;
   private readonly tableFiles: TableFiles;
@@ -340,20 +341,25 @@ export class ServerAssembly {
   }
 
   private infoSections(): ReturnType<typeof infoSections> {
+    this.infoSources ??= this.makeInfoSources();
+    return infoSections(this.infoSources);
+  }
+
+  private makeInfoSources(): InfoSources {
     const { cluster, opened } = this;
     const { counts, siblings, quarantine } = cluster.records;
     const { engine, folder } = opened.database;
-    return infoSections({
+    return {
       ...cluster,
-      ...{ server: this.frontend.server, engine, counts, siblings, quarantine },
-      diskFigures: () => this.disk.figures(),
+      ...{ server: this.frontend.server, counts, siblings, quarantine },
+      diskFigures: new DiskFigures(engine, () => this.disk.figures(), systemClock.elapsed),
       handover: cluster.followTraffic.handover,
       transactions: cluster.transactions,
-      tls: opened.tls?.figures(),
+      tls: opened.tls && (() => opened.tls!.figures()),
       transport: opened.bus.transport.counters,
       nodeId: folder.nodeId,
       port: () => this.clientPort,
-    });
+    };
   }
 
   private startTimers(): void {

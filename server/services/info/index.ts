@@ -1,7 +1,8 @@
 // A node's information about itself: the sections of INFO, and its report to other members.
 
+export { DiskFigures } from './disk-figures.js';
 export type { InfoFields } from './info-fields.js';
 export { roleFields } from './info-replication.js';
-export { infoSections } from './info-sections.js';
+export { type InfoSources, infoSections } from './info-sections.js';
 export { moduleList, moduleOfGroup } from './modules.js';
 export { reportOf } from './own-report.js';

@@ -1,6 +1,6 @@
-import type { StorageEngine } from '../../../storage/engine/index.js';
 import type { RecordStore } from '../../../storage/records/index.js';
 import type { ServerContext } from '../call/index.js';
+import type { DiskFigures } from './disk-figures.js';
 import type { InfoFields } from './info-fields.js';
 
 /**
@@ -31,13 +31,8 @@ const NO_REWRITES = {
  * Returns the persistence section of INFO. It reports AOF as enabled, because every write is logged before it
  * is acknowledged, as with Redis's `appendonly yes`.
  */
-export function persistence(
-  server: ServerContext,
-  engine: StorageEngine,
-  store: RecordStore,
-  diskFigures: InfoFields,
-): InfoFields {
-  const { diskBytes, details } = engine.stats();
+export function persistence(server: ServerContext, store: RecordStore, disk: DiskFigures): InfoFields {
+  const { diskBytes, room, rocksdb } = disk.read();
   const { delays } = server.stats;
   return {
     loading: server.origin.isLoading ? 1 : 0,
@@ -54,11 +49,9 @@ export function persistence(
     disk_syncs_usec: Math.round(delays.syncMs * 1000),
     disk_sync_recent_usec: Math.round(delays.figures.syncs.ms * 1000),
     disk_bytes: diskBytes,
-    ...diskFigures,
+    ...room,
     disk_full: Number(server.fullDisks.isOwnFull),
     disk_full_slots: server.fullDisks.refusedSlots,
-    ...Object.fromEntries(
-      Object.entries(details).map(([name, value]) => [`rocksdb_${name.replaceAll('-', '_')}`, value]),
-    ),
+    ...rocksdb,
   };
 }

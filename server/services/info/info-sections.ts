@@ -15,13 +15,13 @@ import { modeName, shardsLed } from '../../../cluster/ring/index.js';
 import type { Transactions } from '../../../cluster/transactions/index.js';
 import type { Counters } from '../../../cluster/transport/index.js';
 import type { SiblingWatch } from '../../../cluster/versions/index.js';
-import type { StorageEngine } from '../../../storage/engine/index.js';
 import type { HintStore, LiveCounts, Quarantine } from '../../../storage/indexes/index.js';
 import type { RecordStore } from '../../../storage/records/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
 import { endpoint, type ServerContext } from '../call/index.js';
 import { percentile } from '../table/index.js';
+import type { DiskFigures } from './disk-figures.js';
 import type { InfoFields } from './info-fields.js';
 import { memory } from './info-memory.js';
 import { persistence } from './info-persistence.js';
@@ -33,8 +33,7 @@ export interface InfoSources {
   readonly server: ServerContext;
   readonly node: Node;
   readonly store: RecordStore;
-  readonly engine: StorageEngine;
-  readonly diskFigures: () => InfoFields;
+  readonly diskFigures: DiskFigures;
   readonly counts: LiveCounts;
   readonly siblings: SiblingWatch;
   readonly sweeper: Sweeper;
@@ -51,7 +50,7 @@ export interface InfoSources {
   readonly voteRecovery: VoteRecovery;
   readonly quarantine: Quarantine;
   /** The fields of the TLS section, or undefined if the node does not use TLS. */
-  readonly tls: InfoFields | undefined;
+  readonly tls: (() => InfoFields) | undefined;
   readonly transport: Counters;
   readonly nodeId: string;
   readonly port: () => number;
@@ -68,11 +67,11 @@ export function infoSections(sources: InfoSources): InfoSections {
     Server: () => serverSection(sources),
     Clients: () => clients(sources),
     Memory: () => memory(sources.server, sources.store, sources.sweeper, sources.node.coordinator.ledger),
-    Persistence: () => persistence(sources.server, sources.engine, sources.store, sources.diskFigures()),
+    Persistence: () => persistence(sources.server, sources.store, sources.diskFigures),
     Stats: () => stats(sources),
     Replication: () => replication(sources.server),
     CPU: () => cpu(sources),
-    ...(sources.tls && { TLS: () => sources.tls! }),
+    ...(sources.tls && { TLS: sources.tls }),
     Modules: () => moduleFields(sources.server),
     Commandstats: () => commandStats(sources),
     Latencystats: () => latencyStats(sources),
