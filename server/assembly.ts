@@ -37,10 +37,10 @@ import {
   systemClock,
   systemRandom,
   TableFiles,
-  threadTimes,
   unloadedNote,
 } from './process/index.js';
 import { DiskFigures, type InfoSources, infoSections } from './services/info/index.js';
+import { threadTimes } from './services/observe/index.js';
 import type { ConflictPolicies, PolicyWatch } from './services/policies/index.js';
 import { heapGrowthWithin, memoryLimitOf, rowCacheBytes, type Settings } from './settings/config/index.js';
 import { LOOK_EVERY_MS, type openCertificates } from './settings/tls/index.js';

@@ -49,7 +49,7 @@ export const ClusterLevel = {
   RingPrefixes: 29,
   /** From this level, a long string may be a rope (`storage/values/long-strings/rope.ts`). */
   Ropes: 30,
-  /** From this level, a forwarded request names its client, and counts where it runs (`exec/sender.ts`). */
+  /** From this level, a forwarded request names its client, and counts where it runs. */
   Senders: 30,
 } as const;
 

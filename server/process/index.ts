@@ -18,4 +18,3 @@ export { Rest } from './rest.js';
 export { Sampler } from './sampler.js';
 export { systemClock, systemRandom } from './system.js';
 export { TableFiles } from './table-files.js';
-export { threadTimes } from './thread-times.js';

@@ -62,7 +62,7 @@ export class SessionBench {
     settings: { values: this.settings },
     hotReads: { written: () => {} },
     syncedCopies: { wrote: () => {} },
-    stats: { finished: () => {}, failed: () => {} },
+    stats: { finished: () => {}, ran: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },
     physicalDatabases: () => [0],
     origin: { isLoading: false },

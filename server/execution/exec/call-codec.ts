@@ -110,15 +110,15 @@ export interface ExecRequest {
   readonly sender?: Sender | undefined;
 }
 
-/** A client's address, and on a second line its name, if it has one (`sender.ts`). */
+/** A client's address, and on a second line its name, if it has one (`run-times/sender.ts`). */
 export type Sender = string;
 
 /** Whether the command stands for the whole call of a client. */
 export const isCall = ({ time, isPart }: QueuedCommand): boolean => time !== undefined && isPart !== true;
 
 /**
- * A letter that says whether a command is a call or a part, a space, and the `Sender`. It is the first part of
- * its message, and is told from a message type by its length.
+ * A letter that says whether a command is a call or a part, a space, and the `Sender`. It is the first part
+ * of its message, and is told from a message type by its length.
  */
 export type SentBy = string;
 
@@ -148,7 +148,9 @@ const HOLDING = 'h';
 const LIBRARY = 'l';
 /** Precedes a command of an EXEC whose reply has the other protocol. */
 const OTHER_RESP = 'r';
-/** Precedes a command of an EXEC that is only a part of a call. It also begins the `SentBy` of such a command. */
+/**
+ * Precedes a command of an EXEC that is only a part of a call. It also begins the `SentBy` of such a command.
+ */
 const PART = 'p';
 /** Begins any other `SentBy`. */
 const CALL = 'a';

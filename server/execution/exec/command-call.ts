@@ -43,7 +43,8 @@ import {
 } from './held-value.js';
 import { Routable } from './routable.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
-import { noteRun, senderOf } from './sender.js';
+import { noteRun } from './run-times/remote-runs.js';
+import { senderOf } from './run-times/sender.js';
 import { takeUses } from './tracked-calls.js';
 import type { OwnCall } from './whole.js';
 import { NEEDS_MEMORY, WorkingSet } from './working-set.js';

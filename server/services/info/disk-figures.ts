@@ -11,8 +11,8 @@ interface Figures {
 }
 
 /**
- * The fields of INFO that come from the disk. Reading them lists the data folder and waits for RocksDB's thread,
- * which takes longer than all the rest of INFO.
+ * The fields of INFO that come from the disk. Reading them lists the data folder and waits for RocksDB's
+ * thread, which takes longer than all the rest of INFO.
  */
 export class DiskFigures {
   private figures: Figures | undefined;

@@ -1,5 +1,6 @@
-// Judges why a cluster is slow, from the figures that its nodes report. A busy main thread lengthens the syncs
-// and round trips that it measures, and a starved one lengthens its commands, so no figure is judged alone.
+// Judges why a cluster is slow, from the figures that its nodes report. A busy main thread lengthens the
+// syncs and round trips that it measures, and a starved one lengthens its commands, so no figure is judged
+// alone.
 
 import type { Delays, LongRuns } from './recent-delays.js';
 

@@ -56,8 +56,8 @@ const usecOf = (ms: number): number => Math.max(0, Math.round(ms * 1000));
  * The server's statistics. Counters run from its start, or from the last CONFIG RESETSTAT if `reset` clears
  * them.
  *
- * A command has two times. Its *latency* counts on its client's node, and includes all waiting. Its *run time*
- * counts on the node that ran it, as does the call in INFO commandstats, and decides what is slow.
+ * A command has two times. Its *latency* counts on its client's node, and includes all waiting. Its *run
+ * time* counts on the node that ran it, as does the call in INFO commandstats, and decides what is slow.
  */
 export class Stats {
   totalConnections = 0;

@@ -99,7 +99,9 @@ export class CommandRow {
   readonly serial: RowSpec['serial'];
   readonly savesResult: RowSpec['savesResult'];
   readonly subcommands: readonly CommandRow[];
-  /** Counts the requests of this node's clients, wherever they ran, and the calls of scripts that ran here. */
+  /**
+   * Counts the requests of this node's clients, wherever they ran, and the calls of scripts that ran here.
+   */
   readonly requests = new CallCounts();
   /** The times from the start of a client's request to its reply. */
   readonly latencies = new Durations();

@@ -77,8 +77,8 @@ export class RingWatch {
   }
 
   /**
-   * Returns the cause of slowness that the node of the last `look` names, with its remedy. Returns undefined if
-   * there is none, or if the node refuses the command, which a status can do without.
+   * Returns the cause of slowness that the node of the last `look` names, with its remedy. Returns undefined
+   * if there is none, or if the node refuses the command, which a status can do without.
    */
   async slowness(): Promise<string | undefined> {
     const report = await this.link?.command('LATENCY', 'DOCTOR').catch(() => '');

@@ -2,7 +2,9 @@ import { h, type JSX } from 'preact';
 import type { ClusterView } from './cluster-view.js';
 import { ms, visible } from './words.js';
 
-/** Draws the two things for which every write waits: each node's sync, and its round trip to each other node. */
+/**
+ * Draws the two things for which every write waits: each node's sync, and its round trip to each other node.
+ */
 export function delays({ members, slowness: [cause] = [] }: ClusterView): JSX.Element {
   const rows = members.map(({ id, address, report }) => {
     const trips = members.flatMap((other) => {

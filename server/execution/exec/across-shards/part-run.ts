@@ -30,7 +30,7 @@ import type { KeyRef } from '../../../services/table/index.js';
 import { OTHER_SLOT } from '../atomic-run.js';
 import type { ExecHost } from '../exec-host.js';
 import { erases, runFlush } from '../flush.js';
-import { recordRuns } from '../sender.js';
+import { recordRuns } from '../run-times/remote-runs.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { loadedBytes } from '../working-set.js';
 import { encodeCopy } from './copies.js';

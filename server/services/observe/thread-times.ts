@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import type { ThreadTimes } from '../services/observe/index.js';
+import type { ThreadTimes } from './recent-delays.js';
 
 let hasSchedulerTimes = process.platform === 'linux';
 

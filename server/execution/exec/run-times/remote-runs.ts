@@ -1,0 +1,61 @@
+// A forwarded command counts in the statistics of the node that runs it. Both nodes decide by its reply which
+// of them counts the call.
+
+import { isError, type ReplyBytes } from '../../../protocol/resp/index.js';
+import type { ServerContext } from '../../../services/call/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
+import type { Origin, RunCommand } from '../../../services/observe/index.js';
+import type { CommandRow } from '../../../services/table/index.js';
+import { isCall, type Sender } from '../call-codec.js';
+import { NEEDS_MEMORY } from '../working-set.js';
+import { RemoteOrigin } from './sender.js';
+
+const DECLINED = `-${NEEDS_MEMORY} `;
+/**
+ * The beginnings of the replies after which a blocking command may go on: no element, an error, or a wait.
+ */
+const GOES_ON = /^([-_@^]|[*$]-1)/;
+
+/** Whether this reply ends the call. After others, the client's node may run the command again. */
+function endsCall(row: CommandRow, reply: ReplyBytes): boolean {
+  const head = typeof reply === 'string' ? reply : (reply[0] ?? '');
+  if (row.isBlocking) return !GOES_ON.test(head.slice(0, 3));
+  return !head.startsWith(DECLINED);
+}
+
+/** On the node that has run a command for another: records it. */
+export function recordRun(
+  { stats }: ServerContext,
+  command: RunCommand,
+  isPart: boolean,
+  reply: ReplyBytes,
+  origin: Origin,
+): void {
+  if (!endsCall(command.row, reply)) stats.attempted(command);
+  else if (isPart) stats.ranPart(command, origin);
+  else stats.ran(command, isError(reply), origin);
+}
+
+/**
+ * Records the commands of a forwarded transaction or script. If it has failed as a whole, it has no
+ * `replies`, and the client's node may send it again.
+ */
+export function recordRuns(
+  server: ServerContext,
+  { queued, sender }: { readonly queued: readonly QueuedCommand[]; readonly sender?: Sender | undefined },
+  replies: readonly ReplyBytes[] | 'failed' | 'tried',
+): void {
+  const origin = new RemoteOrigin(sender);
+  for (const [i, { row, argv, time, isPart }] of queued.entries()) {
+    if (time === undefined) continue;
+    const command = { row, argv, time };
+    if (typeof replies !== 'string') recordRun(server, command, isPart === true, replies[i] ?? '', origin);
+    else if (replies === 'failed' && time.ms > 0) server.stats.ranPart(command, origin);
+    else server.stats.attempted(command);
+  }
+}
+
+/** On the client's node: notes that a command which was sent with a sender has got this reply. */
+export function noteRun(command: QueuedCommand, reply: ReplyBytes): void {
+  if (isCall(command) && endsCall(command.row, reply)) command.time!.isCountedElsewhere = true;
+}

@@ -1,0 +1,29 @@
+// A forwarded request names its client, for the slow log of the node that runs it.
+
+import { ClusterLevel } from '../../../../cluster/ring/index.js';
+import type { ServerContext } from '../../../services/call/index.js';
+import type { ClientState } from '../../../services/client/index.js';
+import type { Origin } from '../../../services/observe/index.js';
+import type { Sender } from '../call-codec.js';
+
+/** A longer name of a client is cut, because it travels with each of the client's commands. */
+const NAME_CHARS_MAX = 128;
+
+/** Returns undefined while some node cannot read a sender. The client's node then counts all calls. */
+export function senderOf(server: ServerContext, { address, name }: ClientState): Sender | undefined {
+  if (server.topology()!.clusterLevel < ClusterLevel.Senders) return undefined;
+  return name === '' ? address : `${address}\n${name.slice(0, NAME_CHARS_MAX)}`;
+}
+
+/** The client of a forwarded request. Its text is taken apart only for a slow command. */
+export class RemoteOrigin implements Origin {
+  constructor(private readonly sender: Sender = 'another node') {}
+
+  get address(): string {
+    return this.sender.split('\n')[0];
+  }
+
+  get name(): string {
+    return this.sender.split('\n')[1] ?? '';
+  }
+}
