@@ -1,5 +1,5 @@
 // @module-tag redis
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { stepsOf } from '../cases/script.js';
 import type { RespConnection } from '../harness/connection.js';
 import { startAs } from '../harness/layouts.js';
@@ -62,7 +62,10 @@ async function told(client: RespConnection): Promise<{ logged: string[]; calls: 
 }
 
 it('statistics and the slow log include the executed commands of a transaction, and no others', async () => {
-  const [theirs, ours] = await Promise.all(clients.map(told));
+  // In a cluster the commands are spread over the logs of its nodes (`slow-log.test.ts`).
+  const single = await startAs('one node');
+  onTestFinished(() => single.stop());
+  const [theirs, ours] = await Promise.all([clients[0], await single.nodes[0].connect()].map(told));
   expect(ours).toEqual(theirs);
   expect(ours.logged).toContain('AUTH (redacted)');
 });

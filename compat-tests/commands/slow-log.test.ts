@@ -137,6 +137,7 @@ describe.each(LAYOUTS)('on %s', (layout) => {
 
   it('the nodes together log and count the commands that Redis does', async () => {
     const play = async (entry: Server, all: readonly Server[], tag: string): Promise<unknown> => {
+      await entry.command('DEL', ...['a', 'l', 's'].map((key) => tag + key));
       await reset(all, 0);
       const [client, shown] = await named(entry, 'app');
       const lines = `SET {T}a 1; GET {T}a; LPUSH {T}a 1; RPUSH {T}l a b c; BLPOP {T}l 0; BLPOP {T}none 0.01;
@@ -146,7 +147,8 @@ describe.each(LAYOUTS)('on %s', (layout) => {
         XREAD BLOCK 10 STREAMS {T}s 0; XREAD BLOCK 10 STREAMS {T}s 2`;
       for (const argv of linesOf(lines.replaceAll('{T}', tag))) await client.command(...argv);
       const log = (await Promise.all(all.map(logOf))).flat();
-      expect(log.filter(({ client }) => client !== shown)).toEqual([]);
+      // Redis 7.0 names no client for the calls of a script.
+      if (entry !== redis) expect(log.filter(({ client }) => client !== shown)).toEqual([]);
       // Redis logs a blocking command only if it has not waited in vain.
       const commands = log
         .map(({ command }) => command)
