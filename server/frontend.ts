@@ -37,10 +37,10 @@ import {
 } from './services/call/index.js';
 import { Census } from './services/client/index.js';
 import { HotKeys, HotReads } from './services/hot-keys/index.js';
-import { reportOf } from './services/info/index.js';
+import { tellReport } from './services/info/index.js';
 import { VectorMemory } from './services/nearest/index.js';
 import { KeyEvents } from './services/notifications/index.js';
-import { askReports, Stats } from './services/observe/index.js';
+import { askReports, Links, type LinksHost, Stats } from './services/observe/index.js';
 import type { ConflictPolicies } from './services/policies/index.js';
 import { Subscribers } from './services/pubsub/index.js';
 import { Queries } from './services/queries/index.js';
@@ -167,12 +167,17 @@ export class Frontend {
     this.vectorMemory.trim();
   }
 
-  private roundTrips(): ReturnType<ServerContext['roundTrips']> {
+  private makeLinks(): Links {
     const { node, gossip } = this.host.cluster;
-    if (!node.ready) return [];
-    return node.topology.peers.flatMap((peer) => {
-      const trip = gossip.roundTrips.of(peer);
-      return trip === undefined ? [] : { to: node.topology.members[peer].clientAddress, ...trip };
+    const peers = (): ReturnType<LinksHost['peers']> =>
+      node.topology.peers.flatMap((peer) => {
+        const ms = gossip.roundTrips.of(peer);
+        return ms === undefined ? [] : { peer, to: node.topology.members[peer].clientAddress, ms };
+      });
+    return new Links({
+      clock: this.host.clock,
+      peers: () => (node.ready ? peers() : []),
+      ping: (peer, done) => node.calls.ping(peer, done),
     });
   }
 
@@ -456,12 +461,13 @@ export class Frontend {
       ringFigures: () =>
         node.ready ? ringMeter.figures(node.topology, cluster.gossip.views(), cluster.driver.holding) : null,
       loads: (done) => cluster.loads.ask(done),
-      reports: (done) => askReports(node, reportOf(this.server), done),
+      reports: (done, question) =>
+        askReports(node, (told) => tellReport(this.server, question ?? '', told), done, question),
       hints: () => (node.ready ? cluster.handoff.figures() : null),
       diskTroubles: () => ({ refuses: cluster.store.writeError !== null, damaged: cluster.damaged.open }),
       memberViews: () => cluster.gossip.views(),
       links: host.links,
-      roundTrips: () => this.roundTrips(),
+      roundTrips: this.makeLinks(),
       writeReplicas: (level) => this.executor.writeReplicas(level),
       syncedCopies: new SyncedCopies(node, cluster.store, cluster.deliveries, settings.values, clock),
       keysHere: (db, slot) => records.counts.slot(keyspace.physical[db], slot),

@@ -7,7 +7,7 @@ it('a round trip is the median of the latest five, so that one stall does not co
     trips.sent(1, i, 1000 * i);
     trips.answered(1, i, 1000 * i + ms, Math.round(ms));
   }
-  expect(trips.of(1)).toEqual({ ms: 0.75, leastMs: 0.25 });
+  expect(trips.of(1)).toBe(0.75);
   expect(trips.of(2)).toBeUndefined();
   trips.forget(1);
   expect(trips.of(1)).toBeUndefined();
@@ -18,5 +18,5 @@ it('an answer that comes after the next question is timed by the wall clock', ()
   trips.sent(1, 5000, 0);
   trips.sent(1, 6000, 1000);
   trips.answered(1, 5000, 1500, 1500);
-  expect(trips.of(1)).toEqual({ ms: 1500, leastMs: 1500 });
+  expect(trips.of(1)).toBe(1500);
 });

@@ -3,12 +3,6 @@ import type { PeerId } from '../rpc/index.js';
 /** So many of a peer's latest round trips count. In a small cluster they span about as many seconds. */
 const KEPT = 5;
 
-/** The median and the shortest of the latest round trips to a peer, in ms. */
-export interface RoundTrip {
-  readonly ms: number;
-  readonly leastMs: number;
-}
-
 /**
  * Times the gossip exchanges that this node begins, so that measuring needs no message of its own. A round
  * trip includes the time for which the main thread of either node was busy.
@@ -34,8 +28,9 @@ export class RoundTrips {
     this.latest.delete(peer);
   }
 
-  of(peer: PeerId): RoundTrip | undefined {
+  /** Returns the median of the latest round trips to the peer, in ms. */
+  of(peer: PeerId): number | undefined {
     const sorted = this.latest.get(peer)?.toSorted((a, b) => a - b);
-    return sorted && { ms: sorted[(sorted.length - 1) >> 1], leastMs: sorted[0] };
+    return sorted?.[(sorted.length - 1) >> 1];
   }
 }

@@ -6,7 +6,7 @@ import { MAIN } from '../harness/servers.js';
 import { becomes, until } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
 
-const DELAY_MS = 25;
+const DELAY_MS = 50;
 
 let cluster: WiredCluster;
 beforeAll(async () => {

@@ -2,8 +2,8 @@ import { time } from '../../protocol/formats/index.js';
 import { beforeNul } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec, ServerContext } from '../../services/call/index.js';
 import { container, helpRow } from '../../services/call/index.js';
-import { reportOf } from '../../services/info/index.js';
-import { delaysIn, slownessReport } from '../../services/observe/index.js';
+import { tellReport } from '../../services/info/index.js';
+import { delaysIn, slownessReport, WITH_PINGS } from '../../services/observe/index.js';
 import { type CommandRow, NO_KEYS, redisBuckets } from '../../services/table/index.js';
 
 const COMMON = {
@@ -59,8 +59,8 @@ const doctor: ServerCommandSpec = {
       late.reply.verbatim('txt', `${lines.join('\n')}\n`);
       late.done();
     };
-    if (server.topology() === null) answer([reportOf(server)]);
-    else server.reports(answer);
+    if (server.topology() === null) tellReport(server, '', (own) => answer([own]));
+    else server.reports(answer, WITH_PINGS);
   },
 };
 

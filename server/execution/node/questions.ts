@@ -1,5 +1,5 @@
 import { ORIGIN, type ServerContext, SYNC_LOG, TELL_EVENTS, TELL_IMPORT } from '../../services/call/index.js';
-import { reportOf } from '../../services/info/index.js';
+import { tellReport } from '../../services/info/index.js';
 import { REPORT } from '../../services/observe/index.js';
 import { CANDIDATES_QUERY } from '../../services/queries/index.js';
 
@@ -30,7 +30,8 @@ export function answered(
 ): boolean {
   if (question === Question.HotKeys) reply(server.hotKeys.tell());
   else if (question === Question.Scripts) server.scripts.answer(payload, reply);
-  else if (question === Question.Report) reply(JSON.stringify(reportOf(server)));
+  else if (question === Question.Report)
+    tellReport(server, payload, (report) => reply(JSON.stringify(report)));
   else if (question === Question.SyncLog) server.syncedCopies.answer(reply);
   else if (question === Question.Origin) server.origin.answer(payload, reply);
   else if (question === Question.Import) server.followed.answer(payload, reply);

@@ -22,7 +22,7 @@ import type { DenialLog, Rights, Users } from '../acl/index.js';
 import type { Census, ClientState, RunTime } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
 import type { VectorMemory } from '../nearest/index.js';
-import type { Link, NodeReport, Stats } from '../observe/index.js';
+import type { Links, NodeReport, Stats, WITH_PINGS } from '../observe/index.js';
 import type { ConflictPolicies } from '../policies/index.js';
 import type { Subscribers } from '../pubsub/index.js';
 import type { Queries, Query } from '../queries/index.js';
@@ -209,8 +209,7 @@ export interface ServerContext {
   /**
    * The INFO fields of parts that commands cannot reach (storage, cluster, cache), by section and field name.
    */
-  /** The round trips to the connected peers, in the order of their numbers. */
-  roundTrips(): Link[];
+  readonly roundTrips: Links;
   infoSections(): Readonly<Record<string, Readonly<Record<string, string | number>>>>;
   /** A monotonic time in fractional ms, for measuring latencies. */
   preciseNow(): number;
@@ -258,7 +257,7 @@ export interface ServerContext {
    * Collects each member's report about itself, by member number. Call this only after the cluster has
    * formed.
    */
-  reports(done: (reports: readonly (NodeReport | undefined)[]) => void): void;
+  reports(done: (reports: readonly (NodeReport | undefined)[]) => void, question?: typeof WITH_PINGS): void;
   /** Returns the controls of anti-entropy repair, or null while the cluster is forming. */
   repair(): RepairControl | null;
   /**

@@ -5,4 +5,4 @@ export type { InfoFields } from './info-fields.js';
 export { roleFields } from './info-replication.js';
 export { type InfoSources, infoSections } from './info-sections.js';
 export { moduleList, moduleOfGroup } from './modules.js';
-export { reportOf } from './own-report.js';
+export { tellReport } from './own-report.js';

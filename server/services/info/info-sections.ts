@@ -243,7 +243,7 @@ function waitStats({ server }: InfoSources): InfoFields {
   const fields: Record<string, string> = {};
   for (const { latencies, waitedUsec, shownName } of server.table.everyRow()) {
     if (latencies.isEmpty) continue;
-    const calls = latencies.histogram.reduce((sum, count) => sum + count, 0);
+    const calls = latencies.count;
     fields[`waitstat_${shownName}`] =
       `calls=${calls},usec=${waitedUsec},usec_per_call=${(waitedUsec / calls).toFixed(2)}`;
   }
@@ -373,7 +373,7 @@ function ringkv({
 
 function peers(server: ServerContext): InfoFields {
   const fields: Record<string, string> = {};
-  for (const [i, { to, ms }] of server.roundTrips().entries()) {
+  for (const [i, { to, ms }] of server.roundTrips.usual.entries()) {
     const { host, port } = endpoint(to);
     fields[`peer${i}`] = `ip=${host},port=${port},round_trip_usec=${Math.round(ms * 1000)}`;
   }

@@ -1,9 +1,20 @@
 import { statfsSync } from 'node:fs';
 import { quorumsOf } from '../../settings/config/index.js';
 import type { ServerContext } from '../call/index.js';
-import type { NodeReport } from '../observe/index.js';
+import { type Link, type NodeReport, WITH_PINGS } from '../observe/index.js';
 
-export function reportOf(server: ServerContext): NodeReport {
+/** Answers the question for this node's report. */
+export function tellReport(
+  server: ServerContext,
+  question: string,
+  told: (report: NodeReport) => void,
+): void {
+  if (question !== WITH_PINGS) return told(reportOf(server));
+  const report = reportOf(server);
+  server.roundTrips.probe((links) => told({ ...report, delays: delaysOf(server, links) }));
+}
+
+function reportOf(server: ServerContext): NodeReport {
   const { bavail, blocks, bsize } = statfsSync(server.settings.values.dir);
   const { refuses, damaged } = server.diskTroubles();
   const { TLS = {} } = server.infoSections();
@@ -14,7 +25,7 @@ export function reportOf(server: ServerContext): NodeReport {
     read: workOf(server, 'read'),
     write: workOf(server, 'write'),
     transactions: server.stats.transactions.load,
-    delays: delaysOf(server),
+    delays: delaysOf(server, server.roundTrips.usual),
     clients: server.clients.size,
     memoryBytes: process.memoryUsage.rss(),
     diskSize: blocks * bsize,
@@ -37,10 +48,10 @@ export function reportOf(server: ServerContext): NodeReport {
   };
 }
 
-function delaysOf(server: ServerContext): NodeReport['delays'] {
+function delaysOf(server: ServerContext, links: Link[]): NodeReport['delays'] {
   const topology = server.topology();
   const address = topology?.members[topology.self].clientAddress ?? 'this node';
-  return { ...server.stats.delays.figures, address, links: server.roundTrips() };
+  return { ...server.stats.delays.figures, address, links };
 }
 
 function workOf({ stats }: ServerContext, kind: 'read' | 'write'): NodeReport['read'] {

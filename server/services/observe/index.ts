@@ -1,14 +1,15 @@
 // A node's records of its own work: counters, the slow log, latencies, MONITOR and the log.
 
 export { BackoffLog } from './backoff-log.js';
+export { type Link, Links, type LinksHost } from './links.js';
 export { makeLogger } from './logger.js';
 export { scriptLine } from './monitors.js';
-export { askReports, delaysIn, type NodeReport, REPORT, summed } from './node-report.js';
+export { askReports, delaysIn, type NodeReport, REPORT, summed, WITH_PINGS } from './node-report.js';
 export { isTimed, KINDS, type Kind, kindOf, percentilesMs } from './recent-load.js';
 export { jointLoad } from './recent-transactions.js';
 export { ScriptCounts } from './script-counts.js';
 export type { Origin } from './slow-log.js';
-export { causesOfSlowness, type Link, slownessReport } from './slowness.js';
+export { causesOfSlowness, slownessReport } from './slowness.js';
 export { type RunCommand, Stats } from './stats.js';
 export { threadTimes } from './thread-times.js';
 export { heapSpaces } from './used-memory.js';

@@ -31,7 +31,7 @@ it('collects reports from all live members, and skips those that do not answer',
     },
   };
   const done = vi.fn();
-  askReports(node as unknown as Parameters<typeof askReports>[0], REPORT, done);
+  askReports(node as unknown as Parameters<typeof askReports>[0], (told) => told(REPORT), done);
   expect(done).not.toHaveBeenCalled();
   vi.advanceTimersByTime(2000);
   const [[reports]] = done.mock.calls;

@@ -15,6 +15,9 @@ const PEER_REPORTS_WAIT_MS = 1500;
  */
 export const REPORT = 66;
 
+/** The question for a report whose links have their shortest times. Releases before 0.40 ignore it. */
+export const WITH_PINGS = 'pings';
+
 type Reachable = Pick<Peers, 'topology' | 'isUp' | 'query'>;
 
 const count = z.number().nonnegative();
@@ -32,9 +35,18 @@ const delays = z.object({
   busy: count,
   starved: count,
   commands: z
-    .array(z.object({ name: z.string(), count, ms: count, longestMs: count, isInBackground: z.boolean() }))
+    .array(
+      z.object({
+        name: z.string(),
+        count,
+        among: count,
+        ms: count,
+        longestMs: count,
+        isInBackground: z.boolean(),
+      }),
+    )
     .readonly(),
-  links: z.array(z.object({ to: z.string(), ms: count, leastMs: count })).readonly(),
+  links: z.array(z.object({ to: z.string(), ms: count, leastMs: count.optional() })).readonly(),
 });
 
 /**
@@ -83,14 +95,14 @@ export function parseReport(answer: string | null): NodeReport | undefined {
  */
 export function askReports(
   node: Reachable,
-  own: NodeReport,
+  tellOwn: (told: (own: NodeReport) => void) => void,
   done: (reports: readonly (NodeReport | undefined)[]) => void,
+  question = '',
 ): void {
   const { topology } = node;
   const reports: (NodeReport | undefined)[] = topology.members.map(() => undefined);
-  reports[topology.self] = own;
   const peers = topology.peers.filter((peer) => node.isUp(peer));
-  let left = peers.length;
+  let left = peers.length + 1;
   let isOver = false;
   const finish = (): void => {
     clearTimeout(timer);
@@ -98,12 +110,12 @@ export function askReports(
     isOver = true;
   };
   const timer = setTimeout(finish, PEER_REPORTS_WAIT_MS);
-  if (left === 0) return finish();
-  for (const peer of peers)
-    node.query(peer, REPORT, '', (answer) => {
-      reports[peer] = parseReport(answer);
-      if (--left === 0) finish();
-    });
+  const take = (member: number, report: NodeReport | undefined): void => {
+    reports[member] = report;
+    if (--left === 0) finish();
+  };
+  tellOwn((own) => take(topology.self, own));
+  for (const peer of peers) node.query(peer, REPORT, question, (answer) => take(peer, parseReport(answer)));
 }
 
 export function delaysIn(reports: readonly (NodeReport | undefined)[]): NodeDelays[] {

@@ -1,4 +1,10 @@
-import { type CommandRow, Durations, latencyHistogram, percentile } from '../table/index.js';
+import {
+  type CommandRow,
+  type CommandTable,
+  Durations,
+  latencyHistogram,
+  percentile,
+} from '../table/index.js';
 
 const SAMPLE_EVERY_MS = 1000;
 /** The figures cover this many samples: few enough that a new cause soon outweighs the time before it. */
@@ -18,6 +24,8 @@ export interface ThreadTimes {
 export interface LongRuns {
   readonly name: string;
   readonly count: number;
+  /** The number of all its runs, also the short ones. */
+  readonly among: number;
   readonly ms: number;
   readonly longestMs: number;
   /** See `CommandRow.worksInBackground`. */
@@ -39,6 +47,8 @@ export interface Delays {
 interface Period {
   readonly from: number;
   readonly threadFrom: ThreadTimes;
+  /** The number of each command's runs before the period. */
+  readonly countsFrom: ReadonlyMap<string, number>;
   readonly syncs: Durations;
   readonly runs: Map<string, LongRuns>;
 }
@@ -71,26 +81,38 @@ export class RecentDelays {
 
   ranLong({ shownName: name, worksInBackground: isInBackground }: CommandRow, ms: number): void {
     if (this.current !== undefined)
-      add(this.current.runs, { name, count: 1, ms, longestMs: ms, isInBackground });
+      add(this.current.runs, { name, count: 1, among: 1, ms, longestMs: ms, isInBackground });
   }
 
   /** Takes a sample if a second has passed since the last one. `now` is a monotonic time in ms. */
-  sample(now: number): void {
+  sample(table: CommandTable, now: number): void {
     const { current, periods } = this;
     // A resting node is sampled about once a second, and may come a little early.
     if (current !== undefined && now - current.from < SAMPLE_EVERY_MS * 0.95) return;
     const thread = this.threadTimes();
-    this.current = { from: now, threadFrom: thread, syncs: new Durations(), runs: new Map() };
+    const counts = new Map<string, number>();
+    for (const row of table.everyRow())
+      if (!row.runTimes.isEmpty) counts.set(row.shownName, row.runTimes.count);
+    this.current = {
+      from: now,
+      threadFrom: thread,
+      countsFrom: counts,
+      syncs: new Durations(),
+      runs: new Map(),
+    };
     if (current === undefined) return;
     if (periods.push(current) > SAMPLES) periods.shift();
-    const [{ from, threadFrom }] = periods;
+    const [{ from, threadFrom, countsFrom }] = periods;
     const shareOf = (ms: number): number => Math.min(1, Math.max(0, ms / (now - from)));
     this.figures = {
       spanMs: now - from,
       syncs: syncsOf(periods),
       busy: shareOf(thread.busyMs - threadFrom.busyMs),
       starved: shareOf(thread.starvedMs - threadFrom.starvedMs),
-      commands: longRunsOf(periods),
+      commands: longRunsOf(periods).map((runs) => {
+        const among = (counts.get(runs.name) ?? 0) - (countsFrom.get(runs.name) ?? 0);
+        return { ...runs, among: Math.max(runs.count, among) };
+      }),
     };
   }
 }
@@ -122,6 +144,6 @@ function syncsOf(periods: readonly Period[]): Delays['syncs'] {
   const sum = latencyHistogram();
   for (const { histogram } of periods.map(({ syncs }) => syncs))
     for (let bucket = 0; bucket < histogram.length; bucket++) sum[bucket] += histogram[bucket];
-  const count = sum.reduce((all, one) => all + one, 0);
+  const count = periods.reduce((all, { syncs }) => all + syncs.count, 0);
   return { count, ms: percentile(sum, 50) / 1000, leastMs: percentile(sum, 0) / 1000 };
 }

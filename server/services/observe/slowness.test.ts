@@ -13,7 +13,7 @@ const HEALTHY: NodeDelays = {
 };
 
 const runs = (name: string, count: number, eachMs: number, isInBackground = false): LongRuns[] => [
-  { name, count, ms: count * eachMs, longestMs: eachMs, isInBackground },
+  { name, count, among: count, ms: count * eachMs, longestMs: eachMs, isInBackground },
 ];
 const syncs = (ms: number, leastMs = ms, count = 100): Partial<NodeDelays> => ({
   syncs: { count, ms, leastMs },
@@ -31,6 +31,7 @@ describe('nothing is named', () => {
     ['before the first sample', { spanMs: 0, busy: 0, starved: 0, links: [], ...syncs(0, 0, 0) }],
     ['for the first run of a script', { commands: runs('eval', 1, 120) }],
     ['for a few commands of some ms', { commands: runs('hgetall', 40, 4) }],
+    ['for a link that was not pinged', { links: [{ to: 'b:1', ms: 9 }] }],
     ['for one slow sync', syncs(30, 30, 1)],
     ['for a few late round trips', link(8, 0.4)],
   ])('%s', (_, some) => expect(kindsOf(some)).toEqual([]));
@@ -51,7 +52,13 @@ it.each<[string, Partial<NodeDelays>, string[]]>([
   ],
   [
     'a starved thread, and not the commands and syncs that it lengthens',
-    { starved: 0.7, busy: 0.9, commands: runs('get', 300, 10), ...syncs(9, 0.2) },
+    {
+      starved: 0.7,
+      busy: 0.9,
+      commands: [{ ...runs('get', 300, 10)[0], among: 90_000 }],
+      ...syncs(9, 0.2),
+      ...link(20, 4),
+    },
     ['processor'],
   ],
   [
@@ -59,6 +66,13 @@ it.each<[string, Partial<NodeDelays>, string[]]>([
     { ...link(40), commands: runs('scan', 500, 85, true) },
     ['link'],
   ],
+  ['a command on a starved node', { commands: runs('sort', 30, 100), starved: 0.7 }, ['command']],
+  [
+    'a steadily slow disk before a thread that is a little starved',
+    { starved: 0.3, ...syncs(2.9, 2.1) },
+    ['disk', 'processor'],
+  ],
+  ['a very starved thread before a slow disk', { starved: 0.6, ...syncs(7, 2.1) }, ['processor', 'disk']],
   ['the slower of a disk and a link first', { ...syncs(3), ...link(30) }, ['link', 'disk']],
   ['a full processor before an ordinary network disk', { busy: 1, ...syncs(3) }, ['processor', 'disk']],
   ['a very slow disk before a full processor', { starved: 0.3, ...syncs(40) }, ['disk', 'processor']],

@@ -2,14 +2,8 @@
 // syncs and round trips that it measures, and a starved one lengthens its commands, so no figure is judged
 // alone.
 
+import type { Link } from './links.js';
 import type { Delays, LongRuns } from './recent-delays.js';
-
-/** A node's round trip to a peer, in ms: the median of the latest ones, and the shortest. */
-export interface Link {
-  readonly to: string;
-  readonly ms: number;
-  readonly leastMs: number;
-}
 
 export interface NodeDelays extends Delays {
   /** The address that clients connect to. */
@@ -27,11 +21,13 @@ export interface Cause {
 interface Suspect extends Cause {
   /** Of two suspects of one kind, the one with more weight is named. Except for a processor, it is in ms. */
   readonly weight: number;
+  /** True if most of its usual time is spent waiting for a thread. */
+  readonly isLesser?: boolean;
 }
 
 /** A sync or a round trip of this many ms takes longer than all other work for a write. */
 const DELAY_MS = 2;
-/** A disk or a link whose best time is this many ms outweighs a full processor. */
+/** A disk or a link whose best time is this many ms outweighs a busy main thread. */
 const GREAT_DELAY_MS = 10;
 /** Fewer syncs say nothing about a disk. */
 const SYNCS_MIN = 3;
@@ -49,14 +45,19 @@ export function causesOfSlowness(nodes: readonly NodeDelays[]): Cause[] {
   const processor = worst(nodes.flatMap(fullProcessor));
   const command = worst(nodes.flatMap((node) => node.commands.flatMap((runs) => longCommand(node, runs))));
   const isStrained = processor.length + command.length > 0;
-  const waits = [worst(nodes.flatMap((node) => slowDisk(node, isStrained))), worst(nodes.flatMap(slowLinks))]
-    .flat()
+  const waits = [slowDisk, slowLinks]
+    .flatMap((suspectsOf) => worst(nodes.flatMap((node) => suspectsOf(node, isStrained))))
     .sort((a, b) => b.weight - a.weight);
-  const great = waits.filter(({ weight }) => weight >= GREAT_DELAY_MS);
+  // Requests queue behind a busy thread. A round trip may wait for a long command at either end.
+  const busyMs = nodes.some(({ busy }) => busy >= FULL.busy) ? GREAT_DELAY_MS : 0;
+  const strainMs = Math.max(busyMs, ...command.map(({ weight }) => 2 * weight));
+  const first = waits.filter(({ weight, isLesser }) => weight > strainMs && !isLesser);
   // A command that fills the thread explains the full processor.
-  const strain = command.length > 0 ? command : processor;
-  const isCommandFirst = command.some(({ weight }) => weight >= (great[0]?.weight ?? 0));
-  const ranked = isCommandFirst ? [...strain, ...waits] : [...great, ...strain, ...waits.slice(great.length)];
+  const ranked = [
+    ...first,
+    ...(command.length > 0 ? command : processor),
+    ...waits.filter((one) => !first.includes(one)),
+  ];
   return ranked.map(({ kind, text, remedy }) => ({ kind, text, remedy }));
 }
 
@@ -64,13 +65,17 @@ function worst(suspects: readonly Suspect[]): Suspect[] {
   return suspects.toSorted((a, b) => b.weight - a.weight).slice(0, 1);
 }
 
-function longCommand(node: NodeDelays, { name, count, ms, longestMs, isInBackground }: LongRuns): Suspect[] {
+function longCommand(
+  node: NodeDelays,
+  { name, count, among, ms, longestMs, isInBackground }: LongRuns,
+): Suspect[] {
   const share = ms / node.spanMs;
   const meanMs = ms / count;
-  // A run also lasts while its thread waits for a processor.
-  const ownShare = share - node.starved;
+  // A run also lasts while its thread waits for a processor. That alone makes a few runs of any command long.
+  const isLongItself = 2 * count >= among && meanMs * (1 - node.starved) >= DELAY_MS;
+  const ownShare = isLongItself ? share : share - node.starved;
   if (ownShare < COMMAND_SHARE && (ownShare <= 0 || longestMs < COMMAND_STALL_MS)) return [];
-  const roundTripMs = Math.max(0, ...node.links.map(({ leastMs }) => leastMs));
+  const roundTripMs = Math.max(0, ...node.links.map(({ leastMs = 0 }) => leastMs));
   if (isInBackground && meanMs < Math.max(BACKGROUND.ms, BACKGROUND.roundTrips * roundTripMs)) return [];
   const runs = count === 1 ? `once, for ${time(ms)}` : `${count} times, for up to ${time(longestMs)} each`;
   return [
@@ -106,20 +111,30 @@ function fullProcessor({ address, busy, starved }: NodeDelays): Suspect[] {
   ];
 }
 
-/** Under strain only the shortest sync tells of the disk: the others have waited for the thread too. */
+/** Under strain a usual time includes waits for a thread, unless the shortest time is nearly as long. */
+const bearsOut = (leastMs: number, usualMs: number): boolean => 2 * leastMs >= usualMs;
+
 function slowDisk({ address, syncs }: NodeDelays, isStrained: boolean): Suspect[] {
   const weight = isStrained ? syncs.leastMs : syncs.ms;
   if (syncs.count < SYNCS_MIN || weight < DELAY_MS) return [];
   const remedy =
     'Writes wait for the disks of a majority. Look for other programs that use this disk, or use a faster one.';
-  return [{ kind: 'disk', text: `a disk. A sync takes ${time(syncs.ms)} on ${address}`, remedy, weight }];
+  return [
+    {
+      kind: 'disk',
+      text: `a disk. A sync takes ${time(syncs.ms)} on ${address}`,
+      remedy,
+      weight,
+      isLesser: !bearsOut(weight, syncs.ms),
+    },
+  ];
 }
 
-/** There are few round trips to go by, so even the shortest must be slow. */
-function slowLinks({ address, links }: NodeDelays): Suspect[] {
+/** Gossip competes with the other work of a tick, so even on an idle node only the pings tell of a link. */
+function slowLinks({ address, links }: NodeDelays, isStrained: boolean): Suspect[] {
   return links
-    .filter(({ leastMs }) => leastMs >= DELAY_MS)
-    .map(({ to, ms, leastMs }) => ({
+    .filter(({ ms, leastMs = 0 }) => leastMs >= DELAY_MS && (!isStrained || bearsOut(leastMs, ms)))
+    .map(({ to, ms, leastMs = 0 }) => ({
       kind: 'link',
       text: `a link. A round trip from ${address} to ${to} takes ${time(ms)}`,
       remedy:

@@ -228,7 +228,7 @@ export class Stats {
   sample(table: CommandTable, liveBytes: number): void {
     const now = this.preciseNow();
     this.recent.sample(table, now);
-    this.delays.sample(now);
+    this.delays.sample(table, now);
     this.commandRate.sample(this.totalCommands, now);
     this.inputRate.sample(this.netIn, now);
     this.outputRate.sample(this.netOut, now);

@@ -4,23 +4,25 @@ const NO_CALLS: LatencyHistogram = new Float64Array(0);
 
 /** The sum and the distribution of a command's durations. */
 export class Durations {
+  count = 0;
   usec = 0;
   /** It has no buckets until the first duration: most commands get none. */
   histogram = NO_CALLS;
 
   get isEmpty(): boolean {
-    return this.histogram === NO_CALLS;
+    return this.count === 0;
   }
 
   /** Counts a duration in whole microseconds. This is on the hot path. */
   add(usec: number): void {
     if (this.histogram === NO_CALLS) this.histogram = latencyHistogram();
+    this.count++;
     this.usec += usec;
     this.histogram[bucketOf(usec)]++;
   }
 
   reset(): void {
-    this.usec = 0;
+    this.count = this.usec = 0;
     this.histogram = NO_CALLS;
   }
 }

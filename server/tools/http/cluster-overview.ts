@@ -8,6 +8,7 @@ import {
   type NodeReport,
   percentilesMs,
   summed,
+  WITH_PINGS,
 } from '../../services/observe/index.js';
 import { type MemberRow, type RingView, ringView } from '../operator/index.js';
 import { type ClusterView, GRAVITIES, type HintView, type MemberView, type WorkView } from '../page/index.js';
@@ -50,7 +51,7 @@ export class ClusterOverview {
     const { server } = this;
     const ring = ringView(sound(decoded(await client.command('KV.RING', 'VOTES'), 'utf8')));
     const [reports, hot] = await Promise.all([
-      new Promise<Reports>((resolve) => server.reports(resolve)),
+      new Promise<Reports>((resolve) => server.reports(resolve, WITH_PINGS)),
       new Promise<ClusterView['hotKeys']>((resolve) =>
         server.hotKeys.report(HOT_KEYS, ({ keys }) => resolve(keys.map(hotKey))),
       ),

@@ -19,7 +19,7 @@ export function delayMetrics(server: ServerContext): Metric[] {
       name: 'ringkv_member_round_trip_seconds',
       type: 'gauge',
       help: 'Median of the last five round trips to a member.',
-      samples: server.roundTrips().map(({ to, ms }) => [{ member: to }, ms / 1000]),
+      samples: server.roundTrips.usual.map(({ to, ms }) => [{ member: to }, ms / 1000]),
     },
     {
       name: 'ringkv_main_thread_busy_ratio',
