@@ -14,8 +14,8 @@ type Commands = readonly (readonly string[])[];
 const table = commandTable();
 const SEQUENCES = IS_LONG ? 100 : 12;
 const USER = ['ACL', 'SETUSER', 'reader', 'on', '>secret', '~*', '+@all', '-strlen'];
-const COUNTERS =
-  /^(cmdstat_(?!config|info)\S+?:calls=\d+|(errorstat_|total_error|total_commands).*)|rejected_calls.*/gm;
+const COUNTERS = /^(errorstat_|total_error|total_commands).*/gm;
+const CALLS = /^cmdstat_(?!config|info)(\S+?):calls=(\d+),.*rejected_calls=(\d+),failed_calls=(\d+)/gm;
 const DATA = ['SET {k}s text', 'HSET {k}h f v', 'SADD {k}m a', 'ZADD {k}z 1.5 a', 'RPUSH {k}l a b'];
 const READS = ['s', 'h', 'm', 'z', 'l', 'none'].flatMap((key) =>
   [
@@ -78,8 +78,11 @@ async function observe({ nodes }: RingCluster, node: RingNode, shortReads: strin
     replies.push(await client.command(...argv));
   const counters = (await client.command('INFO', 'everything')).match(COUNTERS)!;
   const short = (await client.figure('coordinator_short_reads', 'ringkv')) - before;
-  // A hit counts, and a miss is published, on the node that runs the read. That may be the leader.
-  const infos = (await Promise.all(nodes.map((one) => one.command('INFO', 'stats')))).join();
+  // A call and a hit count, and a miss is published, on the node that runs the read. That may be the leader.
+  const infos = (await Promise.all(nodes.map((one) => one.command('INFO', 'stats', 'commandstats')))).join();
+  const calls: Record<string, number[]> = {};
+  for (const [, name, ...counts] of infos.matchAll(CALLS))
+    calls[name] = counts.map((count, i) => Number(count) + (calls[name]?.[i] ?? 0));
   for (const name of ['hits', 'misses'])
     counters.push(
       String(
@@ -96,7 +99,7 @@ async function observe({ nodes }: RingCluster, node: RingNode, shortReads: strin
     heard.push(...(await upToEnd(events, 'the last')));
   }
   for (const one of [client, monitor, events]) one.close();
-  return { short, seen: { replies, counters, lines, events: heard.sort(), pipelined } };
+  return { short, seen: { replies, counters, calls, lines, events: heard.sort(), pipelined } };
 }
 
 let redis: RedisServer;
