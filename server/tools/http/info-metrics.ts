@@ -284,11 +284,12 @@ const FROM_INFO: readonly Source[] = [
     'Transactions across shards that this node has sent and completed.',
   ],
   [
-    'ringkv_transactions_wait_microseconds_total',
+    'ringkv_transactions_wait_seconds_total',
     'counter',
     'RingKV',
     'transactions_wait_usec',
     'Time that those transactions took.',
+    1e-6,
   ],
   [
     'ringkv_transactions_given_up_total',
