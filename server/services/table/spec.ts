@@ -160,7 +160,9 @@ export interface Call {
   writeKind(key: string, kind: Kind, payload: string, expireAt: number, db?: number): void;
   /** Like `patch`, for a string of this kind. It is refused like `writeKind`. */
   patchKind(key: string, kind: Kind, patches: readonly RangeWrite[], length: number): void;
-  /** Replaces a range of the key's string of this kind, and keeps its expiry. It is refused like `writeKind`. */
+  /**
+   * Replaces a range of the key's string of this kind, and keeps its expiry. It is refused like `writeKind`.
+   */
   spliceKind(key: string, kind: Kind, splice: Splice): void;
   /** Like `readKind`, for a kind of named elements. Each call returns a working copy of its own. */
   readElements(key: string, kind: Kind): NamedElements | undefined;

@@ -72,7 +72,9 @@ function delimiterAfter(text: string, delimiter: number, children: number): numb
   return delimiter;
 }
 
-/** Notes the delimiters of all long containers in a value, in one pass. Returns the offset after the value. */
+/**
+ * Notes the delimiters of all long containers in a value, in one pass. Returns the offset after the value.
+ */
 function scan(value: JsonValue, text: string, start: number): number {
   if (!hasChildren(value)) return endOfChild(text, start);
   const delimiters = [0];
