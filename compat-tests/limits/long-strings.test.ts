@@ -33,6 +33,19 @@ function testsOn(count: number, sharding: string): void {
     await alike('MGET {k}p {k}q', 'BITPOS {k}q 1', 'RENAME {k}q {k}r', 'GETDEL {k}r', 'GETSET {k}p z');
   });
 
+  it.each([30_000, 700_000])(
+    'BITOP over its own earlier result of %i bytes answers as in Redis',
+    async (bytes) => {
+      const again = (operation: string): string[] => [`BITOP ${operation} {k}all {k}a {k}b`, 'GET {k}all'];
+      await alike(['SET', '{k}a', LONG.slice(0, bytes)], 'DEL {k}b', 'SETBIT {k}b 9 1', ...again('OR'));
+      await alike('SETBIT {k}b 99999 1', ...again('OR'), 'WATCH {k}all', ...again('OR'), 'MULTI', 'EXEC');
+      await alike(`SETBIT {k}b ${8 * bytes + 70_000} 0`, ...again('OR'), ...again('AND'), ...again('AND'));
+      await alike('PEXPIRE {k}all 900000', ...again('AND'), 'PTTL {k}all', 'DEL {k}b', ...again('AND'));
+      await alike('MULTI', ...again('XOR'), 'SETBIT {k}a 7 1', ...again('XOR'), 'EXEC');
+      await alike('DEL {k}all', 'SADD {k}all a', ...again('OR'), 'BITOP OR {k}all {k}all {k}a', 'GET {k}all');
+    },
+  );
+
   it('long strings and renamed collections answer as in Redis, also after all nodes are killed', async () => {
     await alike(['SET', '{k}s', LONG, 'PXAT', '4000000000000'], 'STRLEN {k}s', 'PEXPIRETIME {k}s');
     await alike(

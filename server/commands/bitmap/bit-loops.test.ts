@@ -62,6 +62,6 @@ it.each(OPERATIONS)('%s combines sources of different lengths, bit by bit', (ope
         if (MEANING[operation](first, all - first, sources.length)) due[at] |= 1 << bit;
       }
     const texts = sources.map((source) => source.latin1Slice());
-    expect(combined(operation, texts) === due.latin1Slice()).toBe(true);
+    expect(combined(operation, texts).equals(due)).toBe(true);
   }
 });

@@ -78,35 +78,34 @@ type Operation = (typeof OPERATIONS)[number];
  * Applies a BITOP operation. The result is as long as the longest source, and shorter sources are padded with
  * zeros.
  */
-export function combined(operation: Operation, sources: readonly string[]): string {
+export function combined(operation: Operation, sources: readonly Bitmap[]): Buffer {
   const length = sources.reduce((longest, source) => Math.max(longest, source.length), 0);
   const result = Buffer.allocUnsafe(length);
   for (let at = 0; at < length; at += WINDOW_BYTES) {
     const size = Math.min(WINDOW_BYTES, length - at);
-    const parts = sources.map((source) => source.slice(at, at + size));
-    combineWindow(operation, parts, size);
+    combineWindow(operation, sources, at, size);
     loops().bytes.copy(result, at, RESULT, RESULT + size);
   }
-  return result.latin1Slice();
+  return result;
 }
 
-function combineWindow(operation: Operation, parts: readonly string[], size: number): void {
+function combineWindow(operation: Operation, parts: readonly Bitmap[], at: number, size: number): void {
   const { and, or, xor, andNot, bytes } = loops();
   switch (operation) {
     case 'and':
     case 'or':
     case 'xor':
-      return fold(loops()[operation], parts, size);
+      return fold(loops()[operation], parts, at, size);
     case 'not':
-      load(RESULT, parts[0], size);
+      load(RESULT, parts[0], at, size);
       bytes.fill(0xff, SOURCE, SOURCE + size);
       return xor(RESULT, RESULT, SOURCE, size);
     case 'one':
-      load(RESULT, parts[0], size);
-      load(TWICE, '', size);
+      load(RESULT, parts[0], at, size);
+      load(TWICE, '', at, size);
       for (const part of parts.slice(1)) {
-        if (part === '') continue;
-        load(SOURCE, part, size);
+        if (part.length <= at) continue;
+        load(SOURCE, part, at, size);
         and(BOTH, RESULT, SOURCE, size);
         or(TWICE, TWICE, BOTH, size);
         or(RESULT, RESULT, SOURCE, size);
@@ -114,27 +113,31 @@ function combineWindow(operation: Operation, parts: readonly string[], size: num
       return andNot(RESULT, RESULT, TWICE, size);
     default:
       // The remaining operations combine the first source with the OR of the others.
-      fold(or, parts.slice(1), size);
-      load(SOURCE, parts[0], size);
+      fold(or, parts.slice(1), at, size);
+      load(SOURCE, parts[0], at, size);
       if (operation === 'diff') return andNot(RESULT, SOURCE, RESULT, size);
       return (operation === 'diff1' ? andNot : and)(RESULT, RESULT, SOURCE, size);
   }
 }
 
-function fold(combine: Combine, parts: readonly string[], size: number): void {
+function fold(combine: Combine, parts: readonly Bitmap[], at: number, size: number): void {
   const { and, bytes } = loops();
   // Sources that have ended cost nothing: their zeros clear the result of AND, and change no other.
-  if (combine === and && parts.includes('')) return void bytes.fill(0, RESULT, RESULT + size);
-  load(RESULT, parts[0], size);
+  if (combine === and && parts.some(({ length }) => length <= at))
+    return void bytes.fill(0, RESULT, RESULT + size);
+  load(RESULT, parts[0], at, size);
   for (const part of parts.slice(1)) {
-    if (part === '') continue;
-    load(SOURCE, part, size);
+    if (part.length <= at) continue;
+    load(SOURCE, part, at, size);
     combine(RESULT, RESULT, SOURCE, size);
   }
 }
 
-function load(window: number, part: string, size: number): void {
+/** Copies the `size` bytes from `at` on into a window. */
+function load(window: number, source: Bitmap, at: number, size: number): void {
   const { bytes } = loops();
-  bytes.latin1Write(part, window);
-  if (part.length < size) bytes.fill(0, window + part.length, window + size);
+  const length = Math.max(0, Math.min(size, source.length - at));
+  if (typeof source === 'string') bytes.latin1Write(source.slice(at, at + length), window);
+  else if (length > 0) source.copyTo(bytes.subarray(window), at, at + length);
+  if (length < size) bytes.fill(0, window + length, window + size);
 }

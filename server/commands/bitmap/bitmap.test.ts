@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import type { CommandSpec } from '../../services/table/index.js';
 import { stored, TestBench } from '../command-bench.test-support.js';
 import { bitmapCommands } from './bitmap.js';
+import { bitopCommand } from './bitop.js';
 
 let bench: TestBench;
 const run = (line: string): string => bench.run(line.split(' '));
@@ -129,4 +131,30 @@ describe('BITFIELD', () => {
     run('stored v \xff\xff\xff');
     expect(numbers('bitfield v set u10 7 0 get u7 0 get u10 7 get u7 17')).toEqual([1023, 127, 0, 127]);
   });
+});
+
+it('BITOP writes only the chunks in which its result differs from the old one', () => {
+  const written: number[] = [];
+  const counting: CommandSpec = {
+    ...bitopCommand,
+    run: (call) =>
+      bitopCommand.run({
+        ...call,
+        write(key, text, expireAt) {
+          written.push(text.length);
+          call.write(key, text, expireAt);
+        },
+        patch(key, patches, length) {
+          written.push(patches.reduce((sum, [, bytes]) => sum + bytes.length, 0));
+          call.patch(key, patches, length);
+        },
+      }),
+  };
+  const own = new TestBench([counting, stored]);
+  for (const source of ['a'.repeat(40_000), `b${'a'.repeat(39_999)}`, 'c'.repeat(40_000)]) {
+    own.run(['STORED', 'source', source]);
+    own.run(['BITOP', 'OR', 'result', 'source']);
+    expect(own.run(['STORED', 'result']) === own.run(['STORED', 'source'])).toBe(true);
+  }
+  expect(written).toEqual([40_000, 4096, 40_000]);
 });

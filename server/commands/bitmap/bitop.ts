@@ -1,9 +1,44 @@
+import { CHUNKS, type RangeWrite, STRING } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import type { CommandSpec } from '../../services/table/index.js';
-import { combined, OPERATIONS } from './bit-loops.js';
+import { type Call, type CommandSpec, textIn } from '../../services/table/index.js';
+import { type Bitmap, combined, OPERATIONS } from './bit-loops.js';
 
 /** The operations that combine the first source with the others. */
 const WITH_OTHERS: ReadonlySet<string> = new Set(['diff', 'diff1', 'andor']);
+
+/** Longer sources are read whole. That counts against `max-command-memory`, and so bounds the work. */
+const UNCOUNTED_BYTES = 4 << 20;
+const OLD_CHUNK = Buffer.alloc(CHUNKS.bytes);
+
+function sourcesOf(call: Call): Bitmap[] {
+  const values = call.argv.slice(3).map((key) => call.read(key));
+  const bytes = values.reduce((sum, value) => sum + textIn(value).length, 0);
+  return values.map((value) => (bytes > UNCOUNTED_BYTES ? (value?.payload ?? '') : textIn(value)));
+}
+
+/** Returns the chunks in which the result differs from a string that is no longer, unless most of them do. */
+function patchesOver(old: Bitmap, result: Buffer): RangeWrite[] | undefined {
+  const patches: RangeWrite[] = [];
+  for (let at = 0; at < result.length; at += CHUNKS.bytes) {
+    const end = Math.min(result.length, at + CHUNKS.bytes);
+    OLD_CHUNK.fill(0, OLD_CHUNK.latin1Write(old.slice(at, end)), end - at);
+    if (result.compare(OLD_CHUNK, 0, end - at, at, end) === 0) continue;
+    if (patches.push([at, result.latin1Slice(at, end)]) * CHUNKS.bytes > result.length / 2) return undefined;
+  }
+  return patches;
+}
+
+/**
+ * Programs compute the same key again and again, from bitmaps in which a few bits have changed. Then only the
+ * changed chunks are stored and sent.
+ */
+function store(call: Call, key: string, result: Buffer): void {
+  const old = result.length > CHUNKS.aboveKept ? call.readAny(key) : undefined;
+  const mayKeep = old?.type === STRING && old.expireAt === 0 && textIn(old).length <= result.length;
+  const patches = mayKeep ? patchesOver(textIn(old), result) : undefined;
+  if (patches === undefined) call.write(key, result.latin1Slice(), 0);
+  else call.patch(key, patches, result.length);
+}
 
 export const bitopCommand: CommandSpec = {
   name: 'bitop',
@@ -25,10 +60,9 @@ export const bitopCommand: CommandSpec = {
       return reply.error(
         `ERR BITOP ${operation.toUpperCase()} must be called with at least two source keys.`,
       );
-    const sources = argv.slice(3).map((key) => call.read(key)?.payload ?? '');
-    const result = combined(operation, sources);
+    const result = combined(operation, sourcesOf(call));
     if (result.length === 0) call.remove(argv[2]);
-    else call.write(argv[2], result, 0);
+    else store(call, argv[2], result);
     reply.integer(result.length);
   },
 };
