@@ -10,27 +10,24 @@ import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';
 const NO_NUMBER = "ERR One or more scores can't be converted into double";
 /** The least memory of a key that a pattern has formed, in addition to its name. */
 const KEY_BYTES = 200;
+/** A set of up to this many members is always sorted, since Redis keeps as many integers in order. */
+const FEW_MEMBERS = 512;
 
-/**
- * Returns the elements of a list, set or sorted set, or none if the key is missing. Throws WRONGTYPE for
- * other types.
- */
-function elementsOf(call: ServerCall, key: string): readonly string[] {
+/** A list, set or sorted set, in its own order. */
+interface Sortable {
+  readonly size: number;
+  slice(start: number, end: number): readonly string[];
+}
+
+/** A missing key has no elements. Throws WRONGTYPE for other types. */
+function sortableAt(call: ServerCall, key: string): Sortable {
   const type = call.typeOf(key);
-  switch (type) {
-    case TOMBSTONE:
-      return [];
-    case LIST:
-      return Array.from(call.elements(key, type), ([, element]) => element);
-    case SET:
-      return [...call.elements(key, type).names()];
-    case SORTED_SET: {
-      const members = membersIn(call.elements(key, type));
-      return members.slice(0, members.size).map(([member]) => member);
-    }
-    default:
-      return wrongType();
-  }
+  if (type === TOMBSTONE) return { size: 0, slice: () => [] };
+  if (type !== LIST && type !== SET && type !== SORTED_SET) return wrongType();
+  const elements = call.elements(key, type);
+  const source = type === SORTED_SET ? membersIn(elements) : elements;
+  const text = (pair: readonly [string, unknown]): string => (type === LIST ? (pair[1] as string) : pair[0]);
+  return { size: elements.size, slice: (start, end) => source.slice(start, end).map(text) };
 }
 
 function byBytes(a: string, b: string): number {
@@ -73,10 +70,29 @@ function byText({ text: a }: Weighed, { text: b }: Weighed): number {
   return byBytes(a, b);
 }
 
-/** Applies SORT's LIMIT. As in Redis, a negative offset counts as 0, and a negative count means no limit. */
-function limited(elements: readonly string[], { offset, count }: SortOptions): readonly string[] {
-  const start = Math.max(offset, 0);
-  return elements.slice(start, count < 0 ? undefined : start + count);
+/** The range that LIMIT selects. As in Redis, a negative offset counts as 0, and a negative count as all. */
+function rangeOf({ offset, count }: SortOptions, size: number): [start: number, end: number] {
+  const start = Math.min(size, Math.max(offset, 0));
+  return [start, count < 0 ? size : Math.min(size, start + count)];
+}
+
+/** Returns the elements that the command selects, in their order, or an error line. */
+function selected(call: ServerCall, options: SortOptions): readonly string[] | string {
+  const { by, isDescending } = options;
+  const source = sortableAt(call, call.argv[1]);
+  const { size } = source;
+  const [start, end] = rangeOf(options, size);
+  const isUnsorted = by !== undefined && !by.hasStar;
+  // A set has no defined order. Redis sorts it if the result is stored or a script reads it, and so gives
+  // the same result on every server.
+  const isKept = options.storeKey !== undefined || call.isOfScript;
+  const needsOrder = call.typeOf(call.argv[1]) === SET && (isKept || size <= FEW_MEMBERS);
+  if (isUnsorted && !needsOrder)
+    return isDescending ? source.slice(size - end, size - start).toReversed() : source.slice(start, end);
+  const elements = source.slice(0, size);
+  if (by !== undefined && !isUnsorted && !reach(call, [by], elements)) return ELSEWHERE('BY');
+  const ordered = sorted(call, elements, isUnsorted ? { ...options, by: undefined, isAlpha: true } : options);
+  return typeof ordered === 'string' ? ordered : ordered.slice(start, end);
 }
 
 /**
@@ -112,24 +128,12 @@ function* asList(values: Iterable<string | undefined>): Iterable<NewElement> {
 }
 
 function sort(call: ServerCall, mayStore: boolean): void {
-  const { argv, reply } = call;
+  const { reply } = call;
   const options = parseSort(call, mayStore);
   if (typeof options === 'string') return reply.error(options);
-  const elements = elementsOf(call, argv[1]);
-  const { by, get, storeKey } = options;
-  const isUnsorted = by !== undefined && !by.hasStar;
-  let ordered: readonly string[] | string;
-  // A set has no defined order, so sort it anyway. Otherwise two servers could store different lists.
-  if (isUnsorted && call.typeOf(argv[1]) === SET)
-    ordered = sorted(call, elements, { ...options, by: undefined, isAlpha: true });
-  else if (isUnsorted) ordered = options.isDescending ? elements.toReversed() : elements;
-  else {
-    if (by !== undefined && !reach(call, [by], elements)) return reply.error(ELSEWHERE('BY'));
-    ordered = sorted(call, elements, options);
-  }
-  if (typeof ordered === 'string') return reply.error(ordered);
-
-  const chosen = limited(ordered, options);
+  const { get, storeKey } = options;
+  const chosen = selected(call, options);
+  if (typeof chosen === 'string') return reply.error(chosen);
   if (!reach(call, get, chosen)) return reply.error(ELSEWHERE('GET'));
   const found = resultOf(call, chosen, get);
   const count = chosen.length * Math.max(1, get.length);
@@ -152,7 +156,7 @@ const COMMON = {
   // A list may have one element many times, so a single GET pattern can repeat a value.
   magnifies: (argv: readonly string[]): boolean => argv.some((word) => word.toLowerCase() === 'get'),
   extraCategories: ['@set', '@sortedset', '@list', '@dangerous'],
-  complexity: 'O(N*log(N)) for N elements',
+  complexity: 'O(N*log(N)) for N elements, or O(log(N)+M) for M returned ones with `BY nosort`',
 } as const;
 const OPTIONS = 'key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
 
