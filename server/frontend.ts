@@ -447,6 +447,7 @@ export class Frontend {
       failed: (command, error) => limitedLog.warn('command', { command, err: error }, 'a command has failed'),
       nowMs: clock.now,
       setTimer: (ms, run) => void clock.setTimer(ms, run),
+      soon: (slice) => this.executor.soon(slice),
       pause: (untilMs, writesOnly) => this.pause.until(untilMs, writesOnly),
       unpause: () => this.pause.lift(),
       drainWrites: (done) => this.listener.drainWrites(done),

@@ -1,8 +1,9 @@
 import { parseArgs } from 'node:util';
 import { leaderOf } from '../../compat-tests/harness/cluster-sight.js';
-import { say, table, whole } from '../report.js';
+import { head, row, say, table, whole } from '../report.js';
 import { EVERYSEC, type RingSystem, redis, ringkv, type System } from '../systems.js';
 import { runCases } from './cases.js';
+import { besidePings, PAUSES } from './pauses.js';
 import { hasFailed, type Outcome } from './trial.js';
 import { Walk } from './walk.js';
 import { commandsOf } from './walk-notation.js';
@@ -16,6 +17,9 @@ npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--
 Runs each command whose cost can grow, with 1,000,000 elements or 100 MB, beside a queue.
 bench/heavy/walk-table.ts explains the notation. --dynamo (or --sharded) runs it in Dynamo mode.
 
+npm run bench -- heavy --pauses [--nodes 3]
+Measures the longest wait of a PING beside commands that compute for long, such as those of deep sketches.
+
 Nodes have their default settings, unless a column names everysec, which Redis has too.
 Any error or lost job makes the exit code 1.`;
 
@@ -23,6 +27,7 @@ const { values: options } = parseArgs({
   options: {
     scale: { type: 'string', default: '1' },
     walk: { type: 'boolean', default: false },
+    pauses: { type: 'boolean', default: false },
     only: { type: 'string' },
     from: { type: 'string' },
     nodes: { type: 'string', default: '3' },
@@ -36,7 +41,7 @@ const scale = Number(options.scale);
 if (!(scale > 0)) throw new Error('--scale must be a positive number');
 
 if (options.help) say(HELP);
-else if ((await (options.walk ? walk() : compare())) > 0) process.exitCode = 1;
+else if ((await (options.walk ? walk() : options.pauses ? pauses() : compare())) > 0) process.exitCode = 1;
 
 async function compare(): Promise<number> {
   const systems = [
@@ -69,6 +74,25 @@ async function measure(
     const outcomes = await runCases(ports, ports.find((port) => port !== leader?.port)!, scale);
     for (const [title, { errors }] of outcomes) if (errors.length > 0) say(`${name}, ${title}: ${errors[0]}`);
     return { name, outcomes };
+  } finally {
+    await system.stop();
+  }
+}
+
+async function pauses(): Promise<number> {
+  const system = await ringkv(Number(options.nodes));
+  const { ports, nodes } = system;
+  let failures = 0;
+  try {
+    const leader = ports.length > 1 ? await leaderOf(nodes) : undefined;
+    const port = ports.find((one) => one !== leader?.port)!;
+    say(head(['command', 'ms', 'longest PING, ms', 'first error']));
+    for (const [title, one] of Object.entries(PAUSES)) {
+      const { tookMs, longestPingMs, errors } = await besidePings(ports, port, one);
+      say(row([title, whole(tookMs), whole(longestPingMs), errors[0] ?? '']));
+      if (errors.length > 0) failures++;
+    }
+    return failures;
   } finally {
     await system.stop();
   }

@@ -9,7 +9,7 @@ export type Command = readonly string[];
  * Replicas work on after the reply. So the queue runs on for twice the time of the commands, up to this, ms.
  */
 const AFTERMATH_MS = 5000;
-const END = 'end-of-the-trial';
+export const END = 'end-of-the-trial';
 
 export interface Outcome extends QueueOutcome {
   readonly tookMs: number;

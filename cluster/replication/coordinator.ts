@@ -286,7 +286,7 @@ export class Coordinator extends Versioning {
     request.run(operation);
     if (hasDiskTrouble && request.overwrites) hideDamaged(operation);
     if (operation.obtain === null) this.ran(operation);
-    else if (operation.suspension === null) this.fetchAdded(operation);
+    else if (operation.suspension === null) this.fetchAdded(operation, operation.obtain);
     else this.goOnLater(operation, operation.obtain);
   }
 
@@ -307,13 +307,13 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * Fetches the keys that a run has added without their records, and runs it again. Quorum reads of its other
-   * keys are repeated, so that all records are of about one moment.
+   * Waits for what a run has lacked, fetches the keys that it has added, and runs it again. Quorum reads of
+   * its other keys are repeated, so that all records are of about one moment.
    */
-  private fetchAdded(operation: Operation): void {
+  private fetchAdded(operation: Operation, obtain: (done: () => void) => void): void {
     operation.obtain = null;
     operation.check = undefined;
-    this.fetchAgain(operation);
+    obtain(() => this.fetchAgain(operation));
   }
 
   private fetchAgain(operation: Operation): void {

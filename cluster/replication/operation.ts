@@ -289,7 +289,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   mayWait = false;
   /**
    * Set if the last run was suspended, or lacked something. It completes the run or waits for what was
-   * lacking, and then calls `done`. Null otherwise. Outside a register a run may lack only added keys.
+   * lacking, and then calls `done`. Null otherwise. Outside a register only a lone command sets it without a
+   * suspension.
    */
   obtain: NotAtHand['obtain'] | null = null;
   /**

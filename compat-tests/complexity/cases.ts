@@ -137,6 +137,7 @@ export const FLAT: readonly string[] = lines(`
   BF.INSERT @filter {NOCREATE,CAPACITY 9 ERROR 0.1 EXPANSION 2,NONSCALING} ITEMS $NEW
   BF.INFO @filter {,CAPACITY,SIZE,FILTERS,ITEMS,EXPANSION} | BF.RESERVE ~out 0.01 $CAPACITY {EXPANSION 2,NONSCALING}
   BF.SCANDUMP @filter 0 | BF.SCANDUMP @filter 0; BF.LOADCHUNK ~out 1 $FIRST
+  {SORT,SORT_RO} {@list,@set,@ranks} BY nosort LIMIT $HALF 5 {ASC,DESC} GET none
   {CF.ADD,CF.ADDNX,CF.EXISTS,CF.MEXISTS,CF.COUNT} @cuckoo $NEW | CF.DEL @cuckoo e$NEXT
   {CF.INSERT,CF.INSERTNX} @cuckoo {NOCREATE,CAPACITY 9} ITEMS $NEW | {CF.INFO,CF.DEBUG,CF.COMPACT} @cuckoo
   CF.RESERVE ~out $CAPACITY BUCKETSIZE 4 MAXITERATIONS 9 EXPANSION 2
@@ -219,6 +220,19 @@ export const LINEAR: readonly string[] = lines(`
   MEMORY USAGE @hash SAMPLES 0 | {MGET,EXISTS,TOUCH} <@keys#> | MSET <@keys# 1> | {DEL,UNLINK} <!keys#>
   MULTI; <HSET @hash e# 1;> EXEC | TYPE @keys1; KEYS *
   TYPE @channels; PUBSUB {CHANNELS,SHARDCHANNELS} | TYPE !keys1; {FLUSHDB,FLUSHALL} {SYNC,ASYNC}
+`);
+
+/**
+ * The cost is a product, such as that of the items and a sketch's depth, so a request of a few kilobytes can
+ * take seconds. Such a command must pause.
+ */
+export const PRODUCTS: readonly string[] = lines(`
+  CMS.QUERY @deep <e#> | CMS.INCRBY @deep <e# 1> | CMS.MERGE @deep $N <@deep>
+  {TOPK.COUNT,TOPK.ADD} @tall <e#> | TOPK.INCRBY @tall <e# 2> | TDIGEST.MERGE ~out $N <@digest>
+  {CF.INSERT,CF.INSERTNX} @crowded ITEMS <e#> | CF.MEXISTS @crowded <e#>
+  {BF.MADD @layered,BF.INSERT @layered ITEMS,BF.MEXISTS @layered} <x#>
+  TS.MADD <!ruled 2000# 1> | TS.MADD <@ruled # 1> | TS.ADD @ruled 1 2 | TS.DEL @ruled 2 2
+  VSIM @vectors ELE e7 FILTER $CONDITIONS | MULTI; CMS.QUERY @deep <e#>; EXEC
 `);
 
 /**

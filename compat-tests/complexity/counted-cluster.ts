@@ -1,3 +1,4 @@
+import { LongWork } from '../../cluster/long-work.js';
 import type { StorageEngine } from '../../storage/engine/engine.js';
 import { encode } from '../harness/connection.js';
 import { replyEnd } from '../harness/reply-end.js';
@@ -27,6 +28,31 @@ export interface Work {
   readonly bytes: number;
   /** The bytes of the request and its reply. */
   readonly traffic: number;
+  /** The most steps that were taken before, between or behind the slices of long work. */
+  readonly longestStretch: number;
+}
+
+const allSteps = (): number => tally.steps.reduce((sum, one) => sum + one);
+
+/** Runs `work`, and returns the most steps between two places at which a node could serve other clients. */
+function longestStretchOf(work: () => void): number {
+  const { soon } = LongWork.prototype;
+  let [longest, before] = [0, allSteps()];
+  const endStretch = (): void => {
+    const steps = allSteps();
+    longest = Math.max(longest, steps - before);
+    before = steps;
+  };
+  LongWork.prototype.soon = function (slice) {
+    soon.call(this, () => {
+      endStretch();
+      slice();
+    });
+  };
+  work();
+  LongWork.prototype.soon = soon;
+  endStretch();
+  return longest;
 }
 
 /** Three simulated nodes, and a client at their leader. Needs the bundle of `counting-build.ts`. */
@@ -94,9 +120,12 @@ export class CountedCluster {
     tally.steps.fill(0);
     tally.copied.fill(0);
     this.rows = this.bytes = 0;
-    const traffic = this.send([argv]).length + encode(argv).length;
+    let traffic = encode(argv).length;
+    const longestStretch = longestStretchOf(() => {
+      traffic += this.send([argv]).length;
+    });
     const { rows, bytes } = this;
-    return { steps: tally.steps.slice(), copied: tally.copied.slice(), rows, bytes, traffic };
+    return { steps: tally.steps.slice(), copied: tally.copied.slice(), rows, bytes, traffic, longestStretch };
   }
 
   private write(socket: SimSocket, commands: readonly (readonly string[])[]): void {

@@ -68,6 +68,19 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
   counts: { fill: 'CMS.INITBYDIM =counts $CAPACITY 2; CMS.INCRBY =counts <e# 1>' },
   top: { fill: 'TOPK.RESERVE =top $N $N 3 0.9; TOPK.ADD =top <e#>' },
   digest: { fill: 'TDIGEST.CREATE =digest COMPRESSION $N; TDIGEST.ADD =digest <#>' },
+  deep: { fill: 'CMS.INITBYDIM =deep 2 $N; CMS.INCRBY =deep e1 1' },
+  tall: { fill: 'TOPK.RESERVE =tall 3 2 $N 0.9' },
+  /** A full filter, in which each add tries many moves. */
+  crowded: {
+    fill: 'CF.RESERVE =crowded 512 BUCKETSIZE 255 MAXITERATIONS 50 EXPANSION 0; CF.INSERT =crowded ITEMS <f#>',
+  },
+  /** Each layer is full after a few items. */
+  layered: { fill: 'BF.RESERVE =layered 0.01 4 EXPANSION 1; BF.MADD =layered <e#>' },
+  /** Each rule has a bucket of its own length, with all samples. */
+  ruled: {
+    fill: `TS.CREATE =ruled DUPLICATE_POLICY LAST; TS.MADD <=ruled # #>;
+      <DEL =spread#; TS.CREATE =spread#; TS.CREATERULE =ruled =spread# AGGREGATION std.p 9999999#;>`,
+  },
   keys: { fill: 'MSETEX $N <=keys# #> EX 90000', touch: 'SET =keys1 1' },
   indexed: {
     fill: 'FT._CREATEIFNX index PREFIX 1 =indexed SCHEMA e1 NUMERIC; HSET =indexed <e# #>',

@@ -12,6 +12,9 @@ const SLACK = { steps: 2500, copied: 50_000, rows: 30, bytes: 50_000 };
 /** A cost that grows with the square of the size gains far more. */
 const LINEAR_TIMES = 4 * TIMES;
 
+/** A request may take so many steps without a pause, or else this share of all its steps. */
+const UNPAUSED = { steps: 100_000, share: 1 / 4 };
+
 type Count = keyof typeof SLACK;
 
 const COUNTS = Object.keys(SLACK) as readonly Count[];
@@ -42,4 +45,11 @@ export function beyondLinear(small: Work, large: Work): string[] {
     const [before, after] = [total(small[count]), total(large[count])];
     return after > LINEAR_TIMES * before + 10 * SLACK[count] ? [`${count}: from ${before} to ${after}`] : [];
   });
+}
+
+/** Says if much of a long request was done without a pause. */
+export function beyondPauses({ longestStretch, steps }: Work): string[] {
+  const all = steps.reduce((sum, one) => sum + one);
+  const isLong = longestStretch > Math.max(UNPAUSED.steps, all * UNPAUSED.share);
+  return isLong ? [`steps without a pause: ${longestStretch} of ${all}`] : [];
 }

@@ -1,9 +1,10 @@
 // Reads a plan as JSON, runs its trials, and prints their outcomes. It runs only as a counting build.
 import { readFileSync } from 'node:fs';
 import { stdout } from 'node:process';
+import { FIRST_TURN } from '../../server/execution/exec/pieces/paused-work.js';
 import type { Work } from './counted-cluster.js';
 import type { Tally } from './counting-build.js';
-import { beyondFlat, beyondLinear, TIMES } from './growth.js';
+import { beyondFlat, beyondLinear, beyondPauses, TIMES } from './growth.js';
 import { Trials } from './trials.js';
 
 declare const tally: Tally;
@@ -11,6 +12,7 @@ declare const tally: Tally;
 export interface Plan {
   readonly flat: readonly string[];
   readonly linear: readonly string[];
+  readonly products: readonly string[];
 }
 
 export interface Outcome {
@@ -21,7 +23,7 @@ export interface Outcome {
 }
 
 /** The smaller sizes. Linear trials take time for every element, so they get fewer. */
-const SIZES = { flat: 100, linear: 30 };
+const SIZES = { flat: 100, linear: 30, products: 1000 };
 /**
  * A checkpoint or other periodic work may fall into a try, but not into all of them. A line that grows does
  * so in each.
@@ -47,9 +49,17 @@ function outcomesOf(
   });
 }
 
-const { flat, linear }: Plan = JSON.parse(readFileSync(0, 'utf8'));
+/** Time stands still while a simulated node computes, so commands are told to pause from their first step. */
+function pausesOf(lines: readonly string[]): (readonly [string, Outcome])[] {
+  FIRST_TURN.ms = 0;
+  const trials = new Trials(SIZES.products);
+  return lines.map((line) => [line, { excess: beyondPauses(trials.run(line)), movesData: true }]);
+}
+
+const { flat, linear, products }: Plan = JSON.parse(readFileSync(0, 'utf8'));
 const outcomes = [
   ...outcomesOf(SIZES.flat, flat, (small, large) => beyondFlat(small, large, tally.places)),
   ...outcomesOf(SIZES.linear, linear, beyondLinear),
+  ...pausesOf(products),
 ];
 stdout.write(JSON.stringify(Object.fromEntries(outcomes)));

@@ -22,6 +22,7 @@ export class Trials {
       $CAPACITY: String(100 * size),
       // The work of LCS is the product of two lengths.
       $WORDS: ''.padEnd(4 * Math.sqrt(size), 'words'),
+      $CONDITIONS: `${'.n<0 or '.repeat(size)}0`,
       $ABOUT: '~',
       $EXACTLY: '=',
       $OBJECT: '{"n":1,"s":"a","b":true,"a":[1],"o":{"k":1},"all":[]}',

@@ -3,7 +3,7 @@
 import { ChunkedString, patchedText, SMALL_CHUNKS } from '../../storage/values/index.js';
 import { CommandError, joined, ReplyWriter } from '../protocol/resp/index.js';
 import type { ServerCall } from '../services/call/index.js';
-import { type DataType, KeyCommands, type Payload, tryEdit } from '../services/data-types/index.js';
+import { type DataType, KeyCommands, type Payload, toEnd, tryEdit } from '../services/data-types/index.js';
 import { UNMETERED, type Value } from '../services/table/index.js';
 
 export class BytesBench {
@@ -70,6 +70,7 @@ export class BytesBench {
       reply,
       server: { settings: { values: this.settings } } as ServerCall['server'],
       meterOf: () => UNMETERED,
+      compute: (steps, finish) => finish(toEnd(steps)),
       exists: (key) => keys.has(key),
       readAny: (key) => this.value(key),
       readKind: (key) => this.value(key),

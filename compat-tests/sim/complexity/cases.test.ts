@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { EXCEPTIONS, FLAT, LINEAR } from '../../complexity/cases.js';
+import { EXCEPTIONS, FLAT, LINEAR, PRODUCTS } from '../../complexity/cases.js';
 import { measuredBy, SPECS } from '../../complexity/measured.js';
 
 /** The commands without a trial, by the reason. A name also stands for its subcommands. */
@@ -39,6 +39,24 @@ it('every option of these commands has a trial', () => {
     return options.flatMap((option) => (used.includes(option) ? [] : `${spec.name} ${option}`));
   });
   expect(untried).toEqual([]);
+});
+
+/** The commands that do not pause although their cost is a product, by the reason. */
+const UNPAUSED: Readonly<Record<string, string>> = {
+  'each factor is an element that is loaded, and so counts against the memory limit':
+    'sinter sinterstore sintercard zinter zinterstore zintercard',
+  'its table must fit into memory': 'lcs',
+  'it ends early, and the next one goes on': 'cf.compact',
+};
+
+it('every command whose cost is a product has a trial of its pauses, or is left out for a reason', () => {
+  const leftOut = Object.values(UNPAUSED).flatMap((names) => names.split(' '));
+  const tried = PRODUCTS.map((line) => measuredBy(line).spec.name);
+  const products = SPECS.filter(({ complexity = '' }) =>
+    complexity.replace(/\* ?log\(\w+\)|log\(\w+\) ?\*/g, '').includes('*'),
+  );
+  const names = products.map(({ name }) => name);
+  expect(names.filter((name) => tried.includes(name) === leftOut.includes(name))).toEqual([]);
 });
 
 it('differences.md lists exactly the exceptions', () => {

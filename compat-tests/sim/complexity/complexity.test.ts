@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { EXCEPTIONS, FLAT, LINEAR } from '../../complexity/cases.js';
+import { EXCEPTIONS, FLAT, LINEAR, PRODUCTS } from '../../complexity/cases.js';
 import { buildCounting } from '../../complexity/counting-build.js';
 import type { Outcome, Plan } from '../../complexity/main.js';
 import { measuredBy } from '../../complexity/measured.js';
@@ -42,7 +42,7 @@ describe('with a hundred times the data, on three nodes', () => {
   let outcomes: Outcomes;
 
   beforeAll(async () => {
-    outcomes = await outcomesOf({ flat: [...FLAT, ...EXCEPTED], linear: LINEAR });
+    outcomes = await outcomesOf({ flat: [...FLAT, ...EXCEPTED], linear: LINEAR, products: PRODUCTS });
   });
 
   it('a cost that is flat in Redis stays flat', () => {
@@ -51,6 +51,10 @@ describe('with a hundred times the data, on three nodes', () => {
 
   it('a cost that is linear in Redis stays linear', () => {
     expect(excessOf(outcomes, LINEAR)).toEqual([]);
+  });
+
+  it('a command whose cost is a product pauses', () => {
+    expect(excessOf(outcomes, PRODUCTS)).toEqual([]);
   });
 
   it('a cost counts as linear only if Redis says so, or if the request or the reply grows', async () => {

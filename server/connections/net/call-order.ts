@@ -58,10 +58,12 @@ export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number> | nul
 /**
  * Whether the call must be assumed to touch keys in any slot, so that no later command of its connection may
  * overtake it. In a sharded cluster, links and a script with declared keys stay in their slot. There only a
- * plain read-only script can reach other slots, and it need not hold back reads (see `Hold`).
+ * plain read-only script can reach other slots, and it need not hold back reads (see `Hold`). A single node's
+ * write that may pause must not be overtaken either.
  */
-export function mayTouchAnything({ command, followsLinks }: CommandCall): boolean {
+export function mayTouchAnything({ command, followsLinks, mayPause }: CommandCall): boolean {
   const { argv, row, server } = command;
+  if (mayPause && row.isWrite && server.topology()?.alone) return true;
   if (!row.reaches && !followsLinks) return false;
   if (row.reaches && (!row.isScript || countedKeys(2, argv).length === 0)) return true;
   return server.topology()?.allowsCrossSlot ?? true;

@@ -289,8 +289,8 @@ export class Session implements Pipeline, Applicant, Reader {
 
   ran(entry: PipelineEntry): void {
     if (!this.slots.remove(entry)) return;
-    const { command, followsLinks } = entry.call;
-    if (entry === this.alone && (command.row.reaches || followsLinks)) this.alone = null;
+    const { command, followsLinks, mayPause } = entry.call;
+    if (entry === this.alone && (command.row.reaches || followsLinks || mayPause)) this.alone = null;
     this.host.wake(this);
   }
 

@@ -137,7 +137,9 @@ export class ShortWay implements CallOwner {
     if (row === undefined || !row.isShort || !row.arityFits(argv.length)) return undefined;
     if (table.names.ownName(argv[0]) !== argv[0] || argumentBytes(argv) > MOST_ARGUMENT_BYTES)
       return undefined;
-    return row.mayReplyAtLength(argv, false) || row.followsLinks(argv) ? undefined : row;
+    return row.mayReplyAtLength(argv, false) || row.followsLinks(argv) || row.mayPause(argv)
+      ? undefined
+      : row;
   }
 
   /** Whether the client's reads are simply run and answered. */

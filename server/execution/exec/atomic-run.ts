@@ -90,6 +90,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   command: QueuedCommand | undefined;
   /** Set while a script runs or is paused. */
   readAhead: ReadAhead | undefined;
+  /** Set while a command runs at which the attempt can pause. */
+  pausingPace: { suspend(): void } | undefined;
   /** Set once the attempt holds all keys (`enclosed-reads.ts`). Its time then stands still. */
   heldAnswers: Answers | undefined;
   readonly carriesValues = true;
@@ -261,6 +263,11 @@ export abstract class AtomicRun extends Routable implements Whole {
         if (at >= keyTimes[place]) time = Math.min(time, Math.max(at - 1, keyTimes[place]));
     }
     return time;
+  }
+
+  suspend(): boolean {
+    this.pausingPace?.suspend();
+    return this.pausingPace !== undefined;
   }
 
   /** Returns a reply that stands in for a queued command, which then does not run. */

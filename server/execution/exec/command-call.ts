@@ -41,6 +41,7 @@ import {
   valueToHold,
   writeTexts,
 } from './held-value.js';
+import { PausedWork } from './pieces/paused-work.js';
 import { Routable } from './routable.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
 import { noteRun } from './run-times/remote-runs.js';
@@ -101,6 +102,8 @@ export class CommandCall extends Routable implements OwnCall {
   overwrites = false;
   /** True if the command may add keys that its values link to. */
   followsLinks = false;
+  /** See `CommandSpec.mayPause`. */
+  mayPause = false;
   owner!: CallOwner;
   /** True once the command has taken effect, or has finished without any. Its reply may still be pending. */
   hasRun = false;
@@ -134,6 +137,8 @@ export class CommandCall extends Routable implements OwnCall {
   private isLate = false;
   /** When the handler of a command that `worksInBackground` began, by `preciseNow`, or else -1. */
   private workingSince = -1;
+  /** The time of the run that has paused, in Unix ms. */
+  private pausedAt = 0;
   /** Undefined until a command has something to count. Most commands have nothing. */
   private ownWorkingSet: WorkingSet | undefined;
 
@@ -154,6 +159,7 @@ export class CommandCall extends Routable implements OwnCall {
     this.tracked = this.uses = undefined;
     this.overwrites = row.overwrites?.(argv) === true;
     this.followsLinks = row.followsLinks(argv);
+    this.mayPause = row.mayPause(argv);
     this.takeSettings(client);
     this.hasRun = false;
     this.done = false;
@@ -241,7 +247,7 @@ export class CommandCall extends Routable implements OwnCall {
   }
 
   get isCommand(): boolean {
-    return !this.followsLinks;
+    return !this.followsLinks && !(this.mayPause && this.serial);
   }
 
   get workingSet(): WorkingSet {
@@ -292,6 +298,8 @@ export class CommandCall extends Routable implements OwnCall {
     const { command } = this;
     command.operation = operation;
     this.notices = null;
+    // No key expires under a paused command.
+    if (operation?.suspension) this.now = this.pausedAt;
     this.takeOver =
       this.askLeader !== null && restsOnExpiry(command, command.record(0)) ? this.askLeader : null;
     if (this.takeOver !== null) return;
@@ -301,9 +309,9 @@ export class CommandCall extends Routable implements OwnCall {
     this.trace = this.traceMode && new KeyTrace();
     this.ownWorkingSet = undefined;
     const begun = isTimed ? this.server.preciseNow() : 0;
-    const end = this.followsLinks ? this.executeWithLinks(operation!) : command.execute(operation);
+    const end = this.execute(operation);
     if (isTimed) command.time.ms += this.server.preciseNow() - begun;
-    if (end === 'lacks keys') return;
+    if (end === 'aborted') return;
     // A run that a `LongStore` has started ends with an empty reply instead.
     if (end === 'stage first' && this.hold === undefined) this.takeOver = this.storeLong;
     this.uses = this.trace?.end(this, command, this.coordinator.writers);
@@ -313,18 +321,37 @@ export class CommandCall extends Routable implements OwnCall {
     if (!this.serial && this.takeOver === null) this.markRun();
   }
 
-  /** If a linked key is not at hand, the run has no effect, and the operation's owner repeats it. */
-  private executeWithLinks(operation: Operation): HandlerEnd | 'lacks keys' {
+  /** A run that pauses, or lacks a linked key, has no effect. The operation's owner repeats it. */
+  private execute(operation: Operation | null): HandlerEnd | 'aborted' {
     try {
       return this.command.execute(operation);
     } catch (thrown) {
-      if (!(thrown instanceof NotAtHand)) throw thrown;
+      if (!(thrown instanceof NotAtHand) || operation === null) throw thrown;
+      if (!(thrown instanceof PausedWork)) operation.endSuspension();
       this.command.reply.take();
       this.command.restOfReply = this.notices = null;
       this.trace = undefined;
       operation.obtain = thrown.obtain;
-      return 'lacks keys';
+      return 'aborted';
     }
+  }
+
+  /**
+   * A register keeps the later commands of the connection behind a paused one. On a single node the session
+   * does that, if the row has told it.
+   */
+  suspend(): boolean {
+    const { operation, server } = this.command;
+    const runsAlone = this.mayPause && this.isWrite && server.topology()?.alone === true;
+    if (!operation?.isBegun || this.hold !== undefined || !(operation.mayWait || runsAlone)) return false;
+    this.pausedAt = this.now;
+    if (operation.suspend()) return true;
+    throw new NotAtHand((done) =>
+      this.coordinator.holds.whenFree(() => {
+        this.now = server.nowMs();
+        done();
+      }),
+    );
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { Random } from '../../../cluster/environment.js';
+import type { Steps } from '../../../cluster/long-work.js';
 import type { Operation } from '../../../cluster/replication/index.js';
 import { type Kind, NamedElements } from '../../../storage/values/index.js';
 import { type ReplyMeter, ReplyWriter } from '../../protocol/resp/index.js';
@@ -22,7 +23,8 @@ import { COPIES } from '../../settings/config/index.js';
 import { HELD, writeTexts } from './held-value.js';
 import { KeyAccess } from './key-access.js';
 import { reach } from './linked-keys.js';
-import { type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
+import { mayReplyLater, type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
+import { compute, dropOutcome } from './pieces/paused-work.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
 import { runTracked } from './tracked-calls.js';
 
@@ -173,6 +175,14 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
     }
   }
 
+  compute<Result>(steps: Steps<Result>, finish: (result: Result) => void): void {
+    compute(this, steps, finish);
+  }
+
+  get mayReplyLater(): boolean {
+    return mayReplyLater(this, 0);
+  }
+
   get maySaveResult(): boolean {
     const { operation, server } = this;
     if (operation === null || !operation.isWrite || operation.request.repeatable === 'reads') return false;
@@ -200,7 +210,9 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
   execute(operation: Operation | null): HandlerEnd {
     this.operation = operation;
     const isTracked = this.whole.trace !== undefined || this.client.tracking !== null;
-    return isTracked ? this.runForTracking() : runHandler(this);
+    const end = isTracked ? this.runForTracking() : runHandler(this);
+    dropOutcome(this);
+    return end;
   }
 
   /** A method of its own, so that `execute` allocates no closure. */

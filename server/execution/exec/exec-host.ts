@@ -35,6 +35,12 @@ export abstract class ExecHost {
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
   }
 
+  /** See `ServerContext.soon`. A stopped node has closed its disk, so the work is dropped. */
+  soon(slice: () => void): void {
+    this.node.progress.made();
+    this.work.soon(() => this.node.stopped || slice());
+  }
+
   /**
    * The error for commands that arrive before this node is in a cluster. It serves nothing while seeds are
    * missing, because two halves that each formed a cluster would diverge for ever.

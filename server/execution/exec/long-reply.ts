@@ -32,7 +32,7 @@ export interface RestOfReply {
   readonly workingBytes: number;
 }
 
-interface Replying extends KeyAccess {
+export interface Replying extends KeyAccess {
   readonly argv: readonly string[];
   readonly reply: ReplyWriter;
   readonly namesOneKey: boolean;
@@ -102,6 +102,11 @@ function isForwardedPlainRead({ call }: Replying): boolean {
   return call?.incoming !== undefined && call.incoming.step === undefined && !call.isWrite && !call.serial;
 }
 
+/** Whether a reply of about this length may be written after its handler has returned. 0 means short. */
+export function mayReplyLater(command: Replying, bytes: number): boolean {
+  return command.call?.maySlice === true || (bytes === 0 && isForwardedPlainRead(command));
+}
+
 export function replyLater(
   command: Replying,
   bytes: number,
@@ -109,7 +114,7 @@ export function replyLater(
   release?: () => void,
   workingBytes = 0,
 ): boolean {
-  if (!command.call?.maySlice && !(bytes === 0 && isForwardedPlainRead(command))) return false;
+  if (!mayReplyLater(command, bytes)) return false;
   const all = Array.from({ length: command.keys.count }, (_, i) => command.record(i));
   command.restOfReply = { slices, records: all.filter(hasLargeValue), bytes, release, workingBytes };
   return true;

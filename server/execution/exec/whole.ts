@@ -39,6 +39,11 @@ export interface Whole extends WholeRequest {
    * `NotAtHand` if they have to be fetched first.
    */
   placesOf?(refs: readonly KeyRef[]): readonly number[] | null;
+  /**
+   * Suspends the operation, so that the running command can pause. Returns false if it cannot pause here.
+   * Throws `NotAtHand` if another long request must end first.
+   */
+  suspend(): boolean;
 }
 
 /** The `CommandCall` that routes and finishes a command. That class explains the members. */

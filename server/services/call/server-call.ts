@@ -4,6 +4,7 @@ import type { Random } from '../../../cluster/environment.js';
 import type { Eviction } from '../../../cluster/eviction/index.js';
 import type { HandoffFigures, RepairControl } from '../../../cluster/healing/index.js';
 import type { Loads } from '../../../cluster/keyspace/index.js';
+import type { Steps } from '../../../cluster/long-work.js';
 import type { FullDisks, MemberView } from '../../../cluster/membership/index.js';
 import type { Availability } from '../../../cluster/node/index.js';
 import type { AutoSharding, RingControl, RingFigures } from '../../../cluster/rebalance/index.js';
@@ -130,6 +131,15 @@ export interface ServerCall extends Call {
    * too far ahead of this node's clock.
    */
   admitContext(key: string, context: readonly number[]): readonly number[] | null;
+  /**
+   * Runs `steps`, and then `finish` with their result, as the handler's last action. Other clients are served
+   * between long steps. The handler may then run a second time, on the same records and at the same time, and
+   * that run's `finish` gets the result. So only `finish` may write or reply, and after their first yield the
+   * steps may use only values and meters that they have already got from the call.
+   */
+  compute<Result>(steps: Steps<Result>, finish: (result: Result) => void): void;
+  /** Whether `replyFromText` can pause while it writes a short reply. That needs a plain read. */
+  readonly mayReplyLater: boolean;
   /** Defers the reply. The handler must then write it to the returned object, and not to `call.reply`. */
   later(): LateReply;
   /**
@@ -217,6 +227,8 @@ export interface ServerContext {
   failed(command: string, error: Error): void;
   nowMs(): number;
   setTimer(ms: number, run: () => void): void;
+  /** Queues a slice of a command's long work. Nobody times out behind work that advances. */
+  soon(slice: () => void): void;
   /** Pauses clients until this time in Unix ms (CLIENT PAUSE). With `writesOnly`, reads continue. */
   pause(untilMs: number, writesOnly: boolean): void;
   unpause(): void;

@@ -24,6 +24,7 @@ export {
   Variadic,
 } from './key-commands.js';
 export { Damage, ModuleData, type ModuleOutput, type Part } from './module-data.js';
+export { answerEach, readsManyItems, StepPace, workToHash, writesManyItems } from './step-pace.js';
 export {
   allFeatures,
   checkFeatures,

@@ -41,6 +41,21 @@ export class PatchedBytes {
     return this.changed.get(index)?.readUInt32LE(within) ?? u32In(this.stored(index), within);
   }
 
+  /** Returns the offset of the first such byte from `start` up to `end`, or -1. */
+  indexOf(byte: number, start: number, end: number): number {
+    const { chunkBytes } = this;
+    for (let index = Math.floor(start / chunkBytes); index * chunkBytes < end; index++) {
+      const base = index * chunkBytes;
+      const to = Math.min(chunkBytes, end - base);
+      let at = Math.max(0, start - base);
+      const changed = this.changed.get(index);
+      if (changed !== undefined) while (at < to && changed[at] !== byte) at++;
+      else for (const text = this.stored(index); at < to && text.charCodeAt(at) !== byte; ) at++;
+      if (at < to) return base + at;
+    }
+    return -1;
+  }
+
   /** The result is exact up to 2^53. */
   u64(at: number): number {
     return this.u32(at) + this.u32(at + 4) * 2 ** 32;

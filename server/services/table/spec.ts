@@ -364,6 +364,11 @@ export interface CommandSpec<C extends Call = Call> {
    * `reaches`, it runs as a plain command. A read then takes none of the ways that serve only its own keys.
    */
   readonly followsLinks?: true | ((argv: readonly string[]) => boolean);
+  /**
+   * Whether the handler's `ServerCall.compute` may take long with these arguments. The command then takes no
+   * way on which it could not pause.
+   */
+  readonly mayPause?: (argv: readonly string[]) => boolean;
   /** Set if the handler reads `WholeRequest.receivedAt`, which then travels with a forwarded command. */
   readonly stampsTime?: true;
   /** Set if the handler reads `ServerCall.rights`, which then travel with a forwarded command. */

@@ -96,6 +96,7 @@ export class CommandRow {
   readonly overwrites: RowSpec['overwrites'];
   private readonly magnifies: RowSpec['magnifies'];
   private readonly links: RowSpec['followsLinks'];
+  private readonly pauses: RowSpec['mayPause'];
   readonly serial: RowSpec['serial'];
   readonly savesResult: RowSpec['savesResult'];
   readonly subcommands: readonly CommandRow[];
@@ -152,6 +153,7 @@ export class CommandRow {
     this.name = spec.name;
     this.overwrites = spec.overwrites;
     this.magnifies = spec.magnifies;
+    this.pauses = spec.mayPause;
     this.serial = spec.serial;
     this.savesResult = spec.savesResult;
     this.noAuth = spec.flags.includes('no_auth');
@@ -186,6 +188,11 @@ export class CommandRow {
   followsLinks(argv: readonly string[]): boolean {
     const { links } = this;
     return links !== undefined && (links === true || links(argv));
+  }
+
+  /** See `CommandSpec.mayPause`. */
+  mayPause(argv: readonly string[]): boolean {
+    return this.pauses?.(argv) === true;
   }
 
   /** Whether the command's reply may be long. */

@@ -23,9 +23,10 @@ type OpenLayer = Omit<Layer, 'size'> & { size: number };
 /** A Bloom filter for the time of one command. Changes stay here until the command writes its `patches`. */
 export class Filter {
   readonly layers: OpenLayer[];
+  /** The number of bits that the command has looked at. */
+  probes = 0;
   private readonly bytes: PatchedBytes;
   private readonly changed = new Set<Layer>();
-  private probes = 0;
 
   constructor(
     readonly payload: Text,

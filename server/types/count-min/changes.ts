@@ -19,7 +19,7 @@ export function* editSketch(out: KeyCommands, before: Text, after: Text): Steps<
   const increments = position === sketch.log.position ? [] : sketch.log.since(position);
   if (increments === undefined || increments.length * sketch.depth > MOST_COUNTERS) return false;
   for (const increment of increments) {
-    replica.add([increment]);
+    yield* replica.add([increment]);
     if (out.shouldPause(replica.depth * (COUNTER_WORK + increment[0].length))) yield;
   }
   if (!(yield* areEqual(out, replica, sketch))) return false;

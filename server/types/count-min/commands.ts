@@ -1,6 +1,8 @@
 import { parseInt64, parseInteger, parseScore } from '../../protocol/formats/index.js';
 import { CommandError, Errors } from '../../protocol/resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY, textIn } from '../../services/table/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { readsManyItems, type Steps, writesManyItems } from '../../services/data-types/index.js';
+import { type Call, ONE_KEY, textIn } from '../../services/table/index.js';
 import type { Increment } from './increment-log.js';
 import { mergePatches, type Source } from './merge.js';
 import { COUNT_MIN, type Dimensions, encodeHeader, lengthFor, SATURATED, Sketch } from './sketch.js';
@@ -50,7 +52,7 @@ function byProbability(errorText: string, probabilityText: string): Dimensions {
   return { width: Math.ceil(2 / error), depth: Math.ceil(Math.fround(log(probability) / log(0.5))) };
 }
 
-function incrBy(call: Call): void {
+function incrBy(call: ServerCall): void {
   const { argv, reply } = call;
   if (argv.length % 2 === 1) return reply.error(Errors.arity('cms.incrby'));
   const sketch = sketchOf(call);
@@ -59,21 +61,28 @@ function incrBy(call: Call): void {
     const amount = parseInt64(argv[at + 1]) ?? fail('Cannot parse number');
     increments.push([argv[at], amount < 0 ? fail('Number cannot be negative') : amount]);
   }
-  const counts = sketch.add(increments);
-  save(call, sketch);
-  reply.array(counts.length);
-  for (const count of counts)
-    if (count === SATURATED) reply.error('CMS: INCRBY overflow');
-    else reply.integer(count);
+  call.compute(adding(sketch, increments), ([changed, counts]) => {
+    save(call, changed);
+    reply.array(counts.length);
+    for (const count of counts)
+      if (count === SATURATED) reply.error('CMS: INCRBY overflow');
+      else reply.integer(count);
+  });
 }
 
-function query(call: Call): void {
-  const counts = sketchOf(call).counts(call.argv.slice(2));
-  call.reply.array(counts.length);
-  for (const count of counts) call.reply.integer(count);
+function* adding(sketch: Sketch, increments: readonly Increment[]): Steps<[Sketch, counts: number[]]> {
+  return [sketch, yield* sketch.add(increments)];
 }
 
-function merge(call: Call): void {
+function query(call: ServerCall): void {
+  const { argv, reply } = call;
+  call.compute(sketchOf(call).counts(argv.slice(2)), (counts) => {
+    reply.array(counts.length);
+    for (const count of counts) reply.integer(count);
+  });
+}
+
+function merge(call: ServerCall): void {
   const target = sketchOf(call);
   const [, key, countText, ...words] = call.argv;
   const count = parseInteger(countText) ?? fail('invalid numkeys');
@@ -90,8 +99,10 @@ function merge(call: Call): void {
     if (source.width !== target.width || source.depth !== target.depth) fail('width/depth is not equal');
     return [source, weight];
   });
-  save(call, target, mergePatches(target, sources, call.meterOf(key), wraps));
-  call.reply.ok();
+  call.compute(mergePatches(target, sources, call.meterOf(key), wraps), (patches) => {
+    save(call, target, patches);
+    call.reply.ok();
+  });
 }
 
 function info(call: Call): void {
@@ -108,7 +119,7 @@ const ROW = { keys: ONE_KEY, since: '8.0.0', group: 'cms' } as const;
 const WRITING = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
 const READING = { ...ROW, flags: ['readonly', 'module'], hasShortReply: true } as const;
 
-export const countMinCommands: readonly CommandSpec[] = [
+export const countMinCommands: readonly ServerCommandSpec[] = [
   {
     ...WRITING,
     name: 'cms.initbydim',
@@ -130,6 +141,7 @@ export const countMinCommands: readonly CommandSpec[] = [
   {
     ...WRITING,
     name: 'cms.incrby',
+    mayPause: writesManyItems,
     arity: -4,
     note: 'A sketch of 4 KB or more also stores its latest items, for replicas. Dumps and snapshots omit them',
     summary: 'Raises the counts of items in a count-min sketch',
@@ -140,6 +152,7 @@ export const countMinCommands: readonly CommandSpec[] = [
   {
     ...READING,
     name: 'cms.query',
+    mayPause: readsManyItems,
     arity: -3,
     summary: 'Estimates the counts of items in a count-min sketch',
     complexity: 'O(N*D) for N items and the depth D',
@@ -149,6 +162,7 @@ export const countMinCommands: readonly CommandSpec[] = [
   {
     ...WRITING,
     name: 'cms.merge',
+    mayPause: () => true,
     arity: -4,
     counted: 2,
     keyFlags: ['RW access update', 'RO access'],

@@ -1,6 +1,7 @@
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { addInt64 } from '../../protocol/formats/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
+import { StepPace, type Steps } from '../../services/data-types/index.js';
 import { type Meter, slicesOf } from '../../services/table/index.js';
 import { COUNTER_BYTES, HEADER_BYTES, SATURATED, type Sketch } from './sketch.js';
 
@@ -34,12 +35,12 @@ function addWrapping(sum: Int64, count: Int64, weight: Int64): Int64 {
  * Returns the writes that make `target` the weighted sum of the sources, which have its dimensions. If it
  * `wraps`, an overflow loses the high bits, and is no error.
  */
-export function mergePatches(
+export function* mergePatches(
   target: Sketch,
   sources: readonly Source[],
   meter: Meter,
   wraps: boolean,
-): RangeWrite[] {
+): Steps<RangeWrite[]> {
   if (target.width * target.depth * sources.length > MAX_COUNTERS)
     throw new Refusal(`ERR this would read more than ${MAX_COUNTERS} counters: merge fewer sketches at once`);
   const add = wraps ? addWrapping : addProduct;
@@ -49,7 +50,7 @@ export function mergePatches(
   const patches = target.patches();
   let changed = 0;
   for (const [old, start] of slicesOf(target.payload, HEADER_BYTES, target.end)) {
-    const merged = mergedSlice(sources, start, old.length, wraps);
+    const merged = yield* mergedSlice(sources, start, old.length, wraps);
     if (merged === old) continue;
     changed += merged.length;
     meter.expect(changed * COPIES);
@@ -58,16 +59,19 @@ export function mergePatches(
   return patches;
 }
 
-function mergedSlice(sources: readonly Source[], start: number, length: number, wraps: boolean): string {
-  const add = wraps ? addWrapping : addProduct;
+function* mergedSlice(
+  sources: readonly Source[],
+  start: number,
+  length: number,
+  wraps: boolean,
+): Steps<string> {
+  const pace = new StepPace();
   const bytes = Buffer.allocUnsafe(length);
   const sums = new Array<Int64>(length / COUNTER_BYTES).fill(0);
   for (const [{ payload }, weight] of sources) {
     bytes.latin1Write(payload.slice(start, start + length));
-    for (let i = 0; i < sums.length; i++) {
-      const count = bytes.readUInt32LE(i * COUNTER_BYTES);
-      if (count > 0) sums[i] = add(sums[i], count, weight);
-    }
+    addCounters(sums, bytes, weight, wraps);
+    if (pace.isDueAfter(sums.length)) yield;
   }
   for (let i = 0; i < sums.length; i++) {
     if (sums[i] < 0 || sums[i] > SATURATED)
@@ -75,4 +79,12 @@ function mergedSlice(sources: readonly Source[], start: number, length: number, 
     bytes.writeUInt32LE(Number(sums[i]), i * COUNTER_BYTES);
   }
   return bytes.latin1Slice();
+}
+
+function addCounters(sums: Int64[], counters: Buffer, weight: Int64, wraps: boolean): void {
+  const add = wraps ? addWrapping : addProduct;
+  for (let i = 0; i < sums.length; i++) {
+    const count = counters.readUInt32LE(i * COUNTER_BYTES);
+    if (count > 0) sums[i] = add(sums[i], count, weight);
+  }
 }

@@ -7,6 +7,7 @@
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { murmur32 } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
+import { StepPace, type Steps, workToHash } from '../../services/data-types/index.js';
 import { type Meter, PatchedBytes, type Text } from '../../services/table/index.js';
 import { type Increment, IncrementLog, logBytesFor } from './increment-log.js';
 
@@ -86,30 +87,42 @@ export class Sketch implements Dimensions {
     return this.bytes.patches(this.payload.length);
   }
 
-  counts(items: readonly string[]): number[] {
+  counts(items: readonly string[]): Steps<number[]> {
     this.expectWork(items);
-    return items.map((item) => this.raise(item, 0));
+    return this.raise(items, []);
   }
 
   /** Returns each item's count after its increment. */
-  add(increments: readonly Increment[]): number[] {
-    this.expectWork(increments.map(([item]) => item));
+  *add(increments: readonly Increment[]): Steps<number[]> {
+    const items = increments.map(([item]) => item);
+    const amounts = increments.map(([, amount]) => Number(amount));
+    this.expectWork(items);
     this.total = increments.reduce((total, [, amount]) => total + BigInt(amount), this.total);
     this.log.append(increments);
-    return increments.map(([item, amount]) => this.raise(item, Number(amount)));
+    return yield* this.raise(items, amounts);
   }
 
-  /** Raises the item's counter in each row, and returns the least of them. */
-  private raise(item: string, amount: number): number {
-    const { bytes, width, depth } = this;
-    let least = SATURATED;
-    for (let row = 0; row < depth; row++) {
-      const at = HEADER_BYTES + (row * width + (murmur32(item, row) % width)) * COUNTER_BYTES;
-      const count = Math.min(SATURATED, bytes.u32(at) + amount);
-      if (amount > 0) bytes.setU32(at, count);
-      least = Math.min(least, count);
-    }
+  /**
+   * Raises each item's counter in each row, and returns the least of each item. It goes row by row, so that
+   * the chunks of a row are read once, however many items there are.
+   */
+  private *raise(items: readonly string[], amounts: readonly number[]): Steps<number[]> {
+    const least = items.map(() => SATURATED);
+    const pace = new StepPace();
+    for (let row = 0; row < this.depth; row++)
+      for (let i = 0; i < items.length; i++) {
+        least[i] = Math.min(least[i], this.raiseInRow(items[i], row, i < amounts.length ? amounts[i] : 0));
+        if (pace.isDueAfter(workToHash(items[i]))) yield;
+      }
     return least;
+  }
+
+  private raiseInRow(item: string, row: number, amount: number): number {
+    const { bytes, width } = this;
+    const at = HEADER_BYTES + (row * width + (murmur32(item, row) % width)) * COUNTER_BYTES;
+    const count = Math.min(SATURATED, bytes.u32(at) + amount);
+    if (amount > 0) bytes.setU32(at, count);
+    return count;
   }
 
   private expectWork(items: readonly string[]): void {

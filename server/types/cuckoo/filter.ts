@@ -34,9 +34,10 @@ export class CuckooFilter {
   readonly bytes: PatchedBytes;
   readonly shape: Shape;
   readonly filters: SubFilter[];
+  /** The number of slots that the command has looked at. */
+  probes = 0;
   private items: number;
   private deletes: number;
-  private probes = 0;
 
   constructor(
     readonly payload: Text,
@@ -80,8 +81,11 @@ export class CuckooFilter {
     for (const filter of this.filters)
       for (const one of [bucket, otherBucket(fingerprint, bucket)]) {
         const start = this.startOf(filter, one);
-        for (let at = start; at < start + this.shape.bucketSize; at++)
-          if (this.bytes.byte(at) === fingerprint) count++;
+        const end = start + this.shape.bucketSize;
+        for (let at = start - 1; at !== NOWHERE; ) {
+          at = this.bytes.indexOf(fingerprint, at + 1, end);
+          if (at !== NOWHERE) count++;
+        }
       }
     return count;
   }
@@ -204,9 +208,7 @@ export class CuckooFilter {
 
   private slotInBucket(filter: SubFilter, bucket: number, wanted: number): number {
     const start = this.startOf(filter, bucket);
-    for (let at = start; at < start + this.shape.bucketSize; at++)
-      if (this.bytes.byte(at) === wanted) return at;
-    return NOWHERE;
+    return this.bytes.indexOf(wanted, start, start + this.shape.bucketSize);
   }
 
   /** Returns the offset of a bucket that is about to be read, and counts its slots as probes. */

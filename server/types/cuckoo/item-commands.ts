@@ -1,5 +1,6 @@
 import { CommandError } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { answerEach, readsManyItems, type Steps, writesManyItems } from '../../services/data-types/index.js';
 import type { Call } from '../../services/table/index.js';
 import {
   EXISTS,
@@ -12,6 +13,7 @@ import {
   save,
   WRITING,
 } from './access.js';
+import type { CuckooFilter } from './filter.js';
 import { traceOf } from './hashes.js';
 import { defaultShape, type Insertion, parseInsert, parseReserve } from './options.js';
 
@@ -30,41 +32,66 @@ function reserve(call: ServerCall): void {
   call.reply.ok();
 }
 
-function insert(call: ServerCall, { first, creates, capacity }: Insertion, onlyNew: boolean): number[] {
+function insert(
+  call: ServerCall,
+  { first, creates, capacity }: Insertion,
+  onlyNew: boolean,
+  replyWith: (answers: readonly number[]) => void,
+): void {
   const filter =
     filterOf(call) ?? (creates ? newFilter(call, { ...defaultShape(call, capacity), ...EMPTY }) : notFound());
   // As in Redis, a command that begins below the limit may grow the filter beyond it.
   if (filter.filters.length >= call.server.settings.values.cfMaxExpansions)
     throw new CommandError('Maximum expansions reached');
-  const answers = call.argv.slice(first).map((item) => {
+  call.compute(adding(filter, call.argv.slice(first), onlyNew), ([changed, answers]) => {
+    save(call, changed);
+    replyWith(answers);
+  });
+}
+
+function* adding(
+  filter: CuckooFilter,
+  items: readonly string[],
+  onlyNew: boolean,
+): Steps<[CuckooFilter, answers: number[]]> {
+  const answers = yield* answerEach(filter, items, (item) => {
     const trace = traceOf(item);
     if (onlyNew && filter.has(trace)) return KNOWN;
     return filter.add(trace) ? ADDED : FULL;
   });
-  save(call, filter);
-  return answers;
+  return [filter, answers];
 }
 
 function addOne(call: ServerCall, onlyNew: boolean): void {
-  const [answer] = insert(call, ONE_ITEM, onlyNew);
-  if (answer === FULL) call.reply.error('Filter is full');
-  else call.reply.boolean(answer === ADDED);
+  insert(call, ONE_ITEM, onlyNew, ([answer]) => {
+    if (answer === FULL) call.reply.error('Filter is full');
+    else call.reply.boolean(answer === ADDED);
+  });
 }
 
 function addMany(call: ServerCall, onlyNew: boolean): void {
   const { reply } = call;
-  const answers = insert(call, parseInsert(call), onlyNew);
-  reply.array(answers.length);
-  for (const answer of answers)
-    if (onlyNew || reply.resp === 2) reply.integer(answer);
-    else reply.boolean(answer === ADDED);
+  insert(call, parseInsert(call), onlyNew, (answers) => {
+    reply.array(answers.length);
+    for (const answer of answers)
+      if (onlyNew || reply.resp === 2) reply.integer(answer);
+      else reply.boolean(answer === ADDED);
+  });
 }
 
-function findMany(call: Call): void {
+function findMany(call: ServerCall): void {
+  const { argv, reply } = call;
   const filter = filterIfAny(call);
-  const answers = call.argv.slice(2).map((item) => filter?.has(traceOf(item)) ?? false);
-  call.reply.array(answers.length);
-  for (const answer of answers) call.reply.boolean(answer);
+  const items = argv.slice(2);
+  const replyWith = (answers: readonly boolean[]): void => {
+    reply.array(answers.length);
+    for (const answer of answers) reply.boolean(answer);
+  };
+  if (filter === undefined) return replyWith(items.map(() => false));
+  call.compute(
+    answerEach(filter, items, (item) => filter.has(traceOf(item))),
+    replyWith,
+  );
 }
 
 function remove(call: Call): void {
@@ -119,6 +146,7 @@ export const itemCommands: readonly ServerCommandSpec[] = [
   {
     ...WRITING,
     name: 'cf.insert',
+    mayPause: writesManyItems,
     arity: -4,
     summary: 'Adds items to a cuckoo filter, with options for creating it',
     complexity: ADD_MANY,
@@ -128,6 +156,7 @@ export const itemCommands: readonly ServerCommandSpec[] = [
   {
     ...WRITING,
     name: 'cf.insertnx',
+    mayPause: writesManyItems,
     arity: -4,
     summary: 'Adds those items to a cuckoo filter that do not seem to be there',
     complexity: ADD_MANY,
@@ -146,6 +175,7 @@ export const itemCommands: readonly ServerCommandSpec[] = [
   {
     ...READING,
     name: 'cf.mexists',
+    mayPause: readsManyItems,
     arity: -3,
     summary: 'Asks which of several items a cuckoo filter may have',
     complexity: 'O(N*F) for N items and F sub-filters',

@@ -1,5 +1,5 @@
 import { CommandError } from '../../protocol/resp/index.js';
-import { type Call, ONE_KEY, textIn } from '../../services/table/index.js';
+import { type Call, type Meter, ONE_KEY, textIn } from '../../services/table/index.js';
 import { Digest, type Merged, T_DIGEST } from './digest.js';
 
 export const ROW = { keys: ONE_KEY, since: '8.0.0', group: 'tdigest' } as const;
@@ -21,7 +21,7 @@ export function digestOf(call: Call, key = call.argv[1]): Digest {
 }
 
 /** Merges the buffer for this command alone. The stored value stays as it is. */
-export function mergedOf(call: Call, digest: Digest, key = call.argv[1]): Merged {
-  call.meterOf(key).expect(COPIES_TO_MERGE * digest.payload.length);
+export function mergedOf(meter: Meter, digest: Digest): Merged {
+  meter.expect(COPIES_TO_MERGE * digest.payload.length);
   return digest.merged();
 }

@@ -2,14 +2,14 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seeded } from '../../../compat-tests/harness/seeded.js';
 import { patchedText } from '../../../storage/values/index.js';
-import { Damage, type Part } from '../../services/data-types/index.js';
+import { Damage, type Part, toEnd } from '../../services/data-types/index.js';
 import { partsOf, payloadOfParts } from '../codec.test-support.js';
 import { blank, capacityOf, Digest, MAX_COMPRESSION, payloadOf, united } from './digest.js';
 import { Estimates } from './estimates.js';
 import { tDigest } from './index.js';
 
 function added(payload: string, values: readonly number[]): string {
-  const change = new Digest(payload).adding(values);
+  const change = toEnd(new Digest(payload).adding(values));
   return typeof change === 'string'
     ? change
     : patchedText(payload, change, payload.length + 8 * values.length);
@@ -45,7 +45,7 @@ it('an add reads the header and writes its value, whatever the size', () => {
   const payload = digestOf(10_000, randomValues(100_000));
   const ends: number[] = [];
   const slice = (start: number, end: number): string => payload.slice(start, ends[ends.push(end) - 1]);
-  const change = new Digest({ length: payload.length, slice }).adding([0.5]);
+  const change = toEnd(new Digest({ length: payload.length, slice }).adding([0.5]));
   expect([ends, change]).toEqual([[48], [[payload.length, '\0\0\0\0\0\0\xe0?']]]);
 });
 
@@ -61,7 +61,7 @@ it('estimates are near the truth, most of all at the ends, also after a merge', 
   const halves = [values.slice(0, 20_000), values.slice(20_000)].map(
     (half) => new Digest(digestOf(100, half)),
   );
-  const merged = halves.reduce((sum, half) => united(sum, half.merged().centroids), blank(100));
+  const merged = halves.reduce((sum, half) => toEnd(united(sum, half.merged().centroids)), blank(100));
   const sorted = values.toSorted((a, b) => a - b);
   for (const estimates of [digestOf(100, values), payloadOf(merged)].map(estimatesOf))
     for (const fraction of [0.001, 0.01, 0.25, 0.5, 0.9, 0.999]) {
@@ -99,7 +99,7 @@ it('a compression beyond the limit, and a weight beyond 63 bits, are refused', (
   expect(() => blank(MAX_COMPRESSION + 1)).toThrow(/at most/);
   let digest = new Digest(digestOf(100, [1])).merged();
   const double = (times: number): void => {
-    for (let i = 0; i < times; i++) digest = united(digest, digest.centroids);
+    for (let i = 0; i < times; i++) digest = toEnd(united(digest, digest.centroids));
   };
   double(62);
   expect(() => double(2)).toThrow('ERR T-Digest: overflow detected');

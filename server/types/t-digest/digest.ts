@@ -2,6 +2,7 @@
 
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
+import { StepPace, type Steps } from '../../services/data-types/index.js';
 import type { Text } from '../../services/table/index.js';
 import { type Centroids, compressed, NO_CENTROIDS, pointsOf, rangeOf, weightOf } from './centroids.js';
 
@@ -82,7 +83,7 @@ export class Digest {
   }
 
   /** Returns patches if the values fit into the buffer, and otherwise a new payload. */
-  adding(values: readonly number[]): RangeWrite[] | string {
+  *adding(values: readonly number[]): Steps<RangeWrite[] | string> {
     const { header, payload, buffered } = this;
     let { min, max } = header;
     for (const value of values) {
@@ -98,9 +99,11 @@ export class Digest {
     waiting.set(this.buffer());
     waiting.set(values, buffered);
     let digest: Merged = { ...header, min, max, centroids: this.centroids() };
+    const pace = new StepPace();
     for (let room = roomIn(digest); waiting.length > room; room = roomIn(digest)) {
       digest = withCentroids(digest, pointsOf(waiting.subarray(0, room)));
       waiting = waiting.subarray(room);
+      if (pace.isDueAfter(capacityOf(header.compression))) yield;
     }
     return payloadOf(digest, waiting);
   }
@@ -127,16 +130,18 @@ export class Digest {
  * Adds another digest's centroids, as many at a time as Redis's buffer would take. With `staysExact`, none of
  * them are united.
  */
-export function united(into: Merged, added: Centroids, staysExact = false): Merged {
+export function* united(into: Merged, added: Centroids, staysExact = false): Steps<Merged> {
   if (weightOf(into.centroids) + weightOf(added) >= MAX_WEIGHT) throw new CommandError(OVERFLOW);
   const { means } = added;
   if (means.length === 0) return into;
   let digest = { ...into, min: Math.min(into.min, means[0]), max: Math.max(into.max, means.at(-1)!) };
   if (staysExact)
     return { ...digest, centroids: compressed(into.centroids, added, Number.POSITIVE_INFINITY) };
+  const pace = new StepPace();
   for (let at = 0, end = 0; at < means.length; at = end) {
     end = at + roomIn(digest);
     digest = withCentroids(digest, rangeOf(added, at, end));
+    if (pace.isDueAfter(capacityOf(digest.compression))) yield;
   }
   return digest;
 }

@@ -25,7 +25,7 @@ function replyInteger({ reply }: Call, number: number): void {
 
 function estimatesOf(call: Call, digest: Digest): Estimates | undefined {
   if (digest.observations === 0) return undefined;
-  const { centroids, min, max } = mergedOf(call, digest);
+  const { centroids, min, max } = mergedOf(call.meterOf(call.argv[1]), digest);
   return new Estimates(centroids, min, max);
 }
 

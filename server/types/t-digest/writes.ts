@@ -1,8 +1,11 @@
+import type { RangeWrite } from '../../../storage/values/index.js';
 import { parseInteger, parseScore } from '../../protocol/formats/index.js';
 import { CommandError, Errors, Refusal } from '../../protocol/resp/index.js';
-import { type Call, type CommandSpec, KEEP_EXPIRY } from '../../services/table/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { StepPace, type Steps, writesManyItems } from '../../services/data-types/index.js';
+import { type Call, KEEP_EXPIRY, type Meter } from '../../services/table/index.js';
 import { digestOf, fail, findDigest, mergedOf, ROW } from './access.js';
-import { blank, capacityOf, payloadOf, T_DIGEST, united } from './digest.js';
+import { blank, capacityOf, type Digest, type Merged, payloadOf, T_DIGEST, united } from './digest.js';
 
 const WRITING = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
 const FAST_WRITING = { ...ROW, flags: [...WRITING.flags, 'fast'] } as const;
@@ -40,15 +43,26 @@ function parseValue(word: string): number {
   return Number.isFinite(value) ? value : fail('val parameter needs to be a finite number');
 }
 
-function add(call: Call): void {
+function add(call: ServerCall): void {
   const { argv } = call;
-  const change = digestOf(call).adding(argv.slice(2).map(parseValue));
-  if (typeof change === 'string') call.writeKind(argv[1], T_DIGEST, change, KEEP_EXPIRY);
-  else {
-    const [at, appended] = change.at(-1)!;
-    call.patchKind(argv[1], T_DIGEST, change, at + appended.length);
+  call.compute(adding(digestOf(call), argv.slice(2)), (change) => {
+    if (typeof change === 'string') call.writeKind(argv[1], T_DIGEST, change, KEEP_EXPIRY);
+    else {
+      const [at, appended] = change.at(-1)!;
+      call.patchKind(argv[1], T_DIGEST, change, at + appended.length);
+    }
+    call.reply.ok();
+  });
+}
+
+function* adding(digest: Digest, words: readonly string[]): Steps<RangeWrite[] | string> {
+  const values: number[] = [];
+  const pace = new StepPace();
+  for (const word of words) {
+    values.push(parseValue(word));
+    if (pace.isDueAfter(1)) yield;
   }
-  call.reply.ok();
+  return yield* digest.adding(values);
 }
 
 interface MergeRequest {
@@ -72,7 +86,7 @@ function parseMerge(argv: readonly string[]): MergeRequest {
 }
 
 /** As in Redis, the result is a new value without an expiry. */
-function merge(call: Call): void {
+function merge(call: ServerCall): void {
   const target = call.argv[1];
   const old = findDigest(call, target);
   const { sources, compression, overrides } = parseMerge(call.argv);
@@ -81,21 +95,32 @@ function merge(call: Call): void {
   const digests = keys.map((key) => digestOf(call, key));
   if ((compression ?? 0) > ADDRESSABLE_COMPRESSION) fail('allocation of destination digest failed');
   const highest = digests.reduce((most, { header }) => Math.max(most, header.compression), 0);
-  let result = blank(compression ?? kept?.header.compression ?? highest);
-  const observations = digests.reduce((sum, digest) => sum + digest.observations, 0);
-  const staysExact = observations < capacityOf(result.compression) && digests.every(({ isExact }) => isExact);
-  let swept = 0;
-  for (const [i, digest] of digests.entries()) {
-    swept += result.centroids.means.length + digest.header.merged + digest.buffered;
-    if (swept > MAX_SWEPT)
-      throw new Refusal(`ERR this would merge more than ${MAX_SWEPT} centroids: use fewer t-digests at once`);
-    result = united(result, mergedOf(call, digest, keys[i]).centroids, staysExact);
-  }
-  call.writeKind(target, T_DIGEST, payloadOf(result), 0);
-  call.reply.ok();
+  const empty = blank(compression ?? kept?.header.compression ?? highest);
+  const meters = keys.map((key) => call.meterOf(key));
+  call.compute(merging(empty, digests, meters), (result) => {
+    call.writeKind(target, T_DIGEST, payloadOf(result), 0);
+    call.reply.ok();
+  });
 }
 
-export const writeCommands: readonly CommandSpec[] = [
+function* merging(empty: Merged, digests: readonly Digest[], meters: readonly Meter[]): Steps<Merged> {
+  const observations = digests.reduce((sum, digest) => sum + digest.observations, 0);
+  const staysExact = observations < capacityOf(empty.compression) && digests.every(({ isExact }) => isExact);
+  const pace = new StepPace();
+  let [result, swept] = [empty, 0];
+  for (const [i, digest] of digests.entries()) {
+    const work = result.centroids.means.length + digest.header.merged + digest.buffered;
+    swept += work;
+    if (swept > MAX_SWEPT)
+      throw new Refusal(`ERR this would merge more than ${MAX_SWEPT} centroids: use fewer t-digests at once`);
+    const { centroids } = mergedOf(meters[i], digest);
+    if (pace.isDueAfter(1 + work)) yield;
+    result = yield* united(result, centroids, staysExact);
+  }
+  return result;
+}
+
+export const writeCommands: readonly ServerCommandSpec[] = [
   {
     ...FAST_WRITING,
     name: 'tdigest.create',
@@ -117,6 +142,7 @@ export const writeCommands: readonly CommandSpec[] = [
   {
     ...WRITING,
     name: 'tdigest.add',
+    mayPause: writesManyItems,
     arity: -3,
     summary: 'Adds values to a t-digest',
     complexity: 'O(N*log(C)) on average, for N values and the compression C',
@@ -127,6 +153,7 @@ export const writeCommands: readonly CommandSpec[] = [
     ...WRITING,
     flags: [...WRITING.flags, 'movablekeys'],
     name: 'tdigest.merge',
+    mayPause: () => true,
     arity: -4,
     counted: 2,
     keyFlags: ['RW access update', 'RO access'],

@@ -102,7 +102,7 @@ export class Totals implements Summary {
     this.scaledSquares = squares + deviation * deviation;
   }
 
-  /** Adds a whole chunk. Only the `SUMMARIZED` aggregators are right afterwards. */
+  /** Adds a whole chunk. It changes only what the `SUMMARIZED` aggregators need. */
   addSummary({ count, nans, sum, least, greatest }: Summary): void {
     this.count += count;
     this.nans += nans;

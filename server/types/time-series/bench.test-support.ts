@@ -2,6 +2,7 @@ import { NamedElements, TOMBSTONE } from '../../../storage/values/index.js';
 import { CommandError, joined, ReplyWriter, type RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS } from '../../services/acl/index.js';
 import type { ServerCall } from '../../services/call/index.js';
+import { toEnd } from '../../services/data-types/index.js';
 import { seriesCommands } from './commands/all.js';
 import { TIME_SERIES } from './layout.js';
 
@@ -46,11 +47,12 @@ export class SeriesBench {
       now: this.now,
       rights: ALL_RIGHTS,
       whole: { receivedAt: this.now } as ServerCall['whole'],
-      server: { settings: { values } } as unknown as ServerCall['server'],
+      server: { settings: { values }, keyEvents: { isOn: false } } as unknown as ServerCall['server'],
       typeOf: (key) => (keys.has(key) ? TIME_SERIES : TOMBSTONE),
       exists: (key) => keys.has(key),
       reach: () => true,
       notify: () => {},
+      compute: (steps, finish) => finish(toEnd(steps)),
       readElements: (key) => keys.get(key)?.snapshot(),
       writeElements: (key, _, elements) => {
         for (const change of elements.changesFrom(keys.get(key) ?? new NamedElements()))

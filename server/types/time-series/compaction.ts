@@ -1,9 +1,10 @@
-import { toEnd } from '../../services/data-types/index.js';
+import { type Steps, toEnd } from '../../services/data-types/index.js';
 import { SUMMARIZED, Totals } from './aggregators.js';
+import type { Aggregator } from './choices.js';
 import type { SeriesDraft } from './draft.js';
 import type { Rule } from './layout.js';
 import { bucketEnd, type OpenBucket, resultOf } from './open-bucket.js';
-import type { Sample } from './samples.js';
+import type { Sample, Samples } from './samples.js';
 import { Selection } from './selection.js';
 import { bucketStart, later, minus, plus, type Time } from './time.js';
 
@@ -14,6 +15,12 @@ export interface Destinations {
   /** Adds a bucket that a new sample has closed. */
   add(rule: Rule, result: Sample): void;
 }
+
+/** The totals of buckets that rules have computed since their source last changed. */
+export type KnownTotals = Map<string, Totals>;
+
+/** Taking so many summaries is one step, like unpacking one chunk. */
+const SUMMARIES_PER_STEP = 16;
 
 export const NO_DESTINATIONS: Destinations = { of: () => undefined, add: () => {} };
 
@@ -29,6 +36,7 @@ export class Compaction {
     private readonly source: SeriesDraft,
     private readonly index: number,
     private readonly destinations: Destinations,
+    private readonly known?: KnownTotals,
   ) {
     this.rule = source.links.rules[index];
   }
@@ -49,33 +57,34 @@ export class Compaction {
       };
     }
     // Only NaNs have followed the last number, so its bucket was closed without knowing where its line ends.
-    if (isNumber && old?.totals.count === 0 && old.before !== undefined) this.refreshNeighbour(old.before);
+    if (isNumber && old?.totals.count === 0 && old.before !== undefined)
+      toEnd(this.refreshNeighbour(old.before));
     bucket.totals.add(sample.time, sample.value);
     source.setOpenBucket(index, bucket);
   }
 
-  upserted(time: Time): void {
-    this.refresh(time);
-    this.refreshNeighbours(time, time);
+  *upserted(time: Time): Steps {
+    yield* this.refresh(time);
+    yield* this.refreshNeighbours(time, time);
   }
 
   /** `lastTime` is the time of the source's newest sample before the deletion. */
-  removed(from: Time, to: Time, lastTime: Time): void {
+  *removed(from: Time, to: Time, lastTime: Time): Steps {
     const { source, rule } = this;
     const wasOpen = this.startOf(lastTime);
     if (from < wasOpen) {
       this.destinations.of(rule)?.remove(bucketEnd(rule, from), minus(this.startOf(to), 1));
-      this.refresh(from);
-      if (to < wasOpen && this.startOf(to) > from) this.refresh(to);
+      yield* this.refresh(from);
+      if (to < wasOpen && this.startOf(to) > from) yield* this.refresh(to);
     }
     if (source.last === undefined) source.setOpenBucket(this.index, undefined);
     else if (to >= wasOpen && from < bucketEnd(rule, lastTime)) {
       // If the open bucket has lost all its samples, an earlier one opens again and leaves the destination.
       const open = this.startOf(source.last.time);
       if (open < wasOpen) this.destinations.of(rule)?.remove(open, minus(wasOpen, 1));
-      this.refresh(open);
+      yield* this.refresh(open);
     }
-    this.refreshNeighbours(from, to);
+    yield* this.refreshNeighbours(from, to);
   }
 
   private startOf(time: Time): Time {
@@ -88,10 +97,14 @@ export class Compaction {
   }
 
   /** Computes the bucket of this time anew. */
-  private refresh(time: Time): void {
+  *refresh(time: Time): Steps {
     const { source, rule } = this;
-    const bucket = this.gathered(this.startOf(time));
-    const { start } = bucket;
+    const start = this.startOf(time);
+    const bucket = {
+      start,
+      totals: yield* this.totalsOf(start),
+      before: this.neighbour(minus(start, 1), true),
+    };
     if (this.isOpen(start)) return source.setOpenBucket(this.index, bucket);
     const result = resultOf(rule, bucket, this.neighbour(bucketEnd(rule, start), false));
     const destination = this.destinations.of(rule);
@@ -100,12 +113,12 @@ export class Compaction {
   }
 
   /** A time-weighted average also depends on the nearest samples outside its bucket. */
-  private refreshNeighbours(from: Time, to: Time): void {
+  *refreshNeighbours(from: Time, to: Time): Steps {
     if (this.rule.aggregator !== 'twa') return;
     const before = this.neighbour(minus(from, 1), true);
     const after = this.neighbour(plus(to, 1), false);
-    if (before !== undefined && before.time < this.startOf(from)) this.refreshNeighbour(before);
-    if (after !== undefined && this.startOf(after.time) > to) this.refreshNeighbour(after);
+    if (before !== undefined && before.time < this.startOf(from)) yield* this.refreshNeighbour(before);
+    if (after !== undefined && this.startOf(after.time) > to) yield* this.refreshNeighbour(after);
     // An open bucket of NaNs is nobody's neighbour yet, but it remembers the last number.
     const open = this.source.openBuckets[this.index];
     if (after === undefined && open?.totals.count === 0)
@@ -115,14 +128,14 @@ export class Compaction {
   /**
    * Leaves a bucket alone if the rule has never seen it, or if the retention has taken some of its samples.
    */
-  private refreshNeighbour({ time }: Sample): void {
+  private *refreshNeighbour({ time }: Sample): Steps {
     const { source } = this;
     const start = this.startOf(time);
     if (start < source.oldestKept) return;
     const isKnown = this.isOpen(start)
       ? source.openBuckets[this.index] !== undefined
       : this.destinations.of(this.rule)?.holds(start);
-    if (isKnown) this.refresh(start);
+    if (isKnown) yield* this.refresh(start);
   }
 
   private neighbour(time: Time, isBackwards: boolean): Sample | undefined {
@@ -130,21 +143,43 @@ export class Compaction {
     return toEnd(new Selection(this.source).nearest(time, isBackwards, false));
   }
 
-  private gathered(start: Time): OpenBucket {
-    const { rule } = this;
-    const selection = new Selection(this.source);
+  /** Rules with the same bucket share the work. Each gets a copy, since an open bucket goes on adding. */
+  private *totalsOf(start: Time): Steps<Totals> {
+    const { rule, known } = this;
     const to = minus(bucketEnd(rule, start), 1);
-    const totals = new Totals();
-    for (const block of selection.blocks(start, to, false)) {
-      const summary = SUMMARIZED.has(rule.aggregator) ? selection.summaryOf(block, start, to) : undefined;
-      if (summary !== undefined) totals.addSummary(summary);
-      else {
-        const { times, values } = selection.samplesIn(block, start, to, false);
-        for (let i = 0; i < times.length; i++) totals.add(times[i], values[i]);
-      }
-    }
-    return { start, totals, before: this.neighbour(minus(start, 1), true) };
+    const need = needOf(rule.aggregator);
+    const name = `${need} ${start} ${to}`;
+    const totals = known?.get(name) ?? (yield* gathered(new Selection(this.source), start, to, need));
+    known?.set(name, totals);
+    yield;
+    return Object.assign(new Totals(), totals);
   }
+}
+
+/** The samples of a bucket for which the summaries of their chunks cannot stand in. */
+type Need = 'none' | 'first' | 'last' | 'all';
+
+function needOf(aggregator: Aggregator): Need {
+  if (aggregator === 'first' || aggregator === 'last') return aggregator;
+  return SUMMARIZED.has(aggregator) ? 'none' : 'all';
+}
+
+function* gathered(selection: Selection, from: Time, to: Time, need: Need): Steps<Totals> {
+  const totals = new Totals();
+  const isReversed = need === 'last';
+  let summaries = 0;
+  for (const block of selection.blocks(from, to, isReversed)) {
+    const maySummarize = need === 'none' || (need !== 'all' && totals.count > 0);
+    const summary = maySummarize ? selection.summaryOf(block, from, to) : undefined;
+    if (summary !== undefined) totals.addSummary(summary);
+    else addAll(totals, selection.samplesIn(block, from, to, isReversed));
+    if (summary === undefined || ++summaries % SUMMARIES_PER_STEP === 0) yield;
+  }
+  return totals;
+}
+
+function addAll(totals: Totals, { times, values }: Samples): void {
+  for (let i = 0; i < times.length; i++) totals.add(times[i], values[i]);
 }
 
 function lastNumberOf({ totals, before }: OpenBucket): Sample | undefined {

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { SeriesBench } from './bench.test-support.js';
+import { AGGREGATORS } from './choices.js';
+import { NO_DESTINATIONS } from './compaction.js';
+import { SeriesDraft } from './draft.js';
+import { CHUNK_SAMPLES } from './packing.js';
 import { Series } from './series.js';
+import { SampleWriter } from './writes.js';
 
 /** A bench whose series `s` has a sample for each millisecond from 0. */
 function loaded(count: number, ...options: (string | number)[]): SeriesBench {
@@ -35,6 +40,60 @@ describe('the cost of a time series', () => {
     const bench = loaded(5000);
     bench.run(['TS.ADD', 's', 700, 99, 'ON_DUPLICATE', 'LAST']);
     expect(bench.written).toEqual(['s c']);
+  });
+
+  it.each(AGGREGATORS)(
+    'gives a rule of %s the same bits for late samples in one command as in many',
+    (name) => {
+      const late = Array.from({ length: 600 }, (_, i) => {
+        const time = ((i >> 3) * 977 + (i % 8) * 5) % 6100;
+        return ['s', time, i % 41 === 0 ? 'nan' : i / 7];
+      });
+      const [together, apart] = [[late.flat()], late].map((commands) => {
+        const bench = new SeriesBench();
+        bench.run(['TS.CREATE', 's', 'DUPLICATE_POLICY', 'MAX']);
+        for (const duration of [30, 2500]) {
+          bench.run(['TS.CREATE', duration]);
+          bench.run(['TS.CREATERULE', 's', duration, 'AGGREGATION', name, duration]);
+        }
+        bench.run(['TS.MADD', ...Array.from({ length: 3000 }, (_, i) => ['s', 2 * i, i / 3]).flat()]);
+        for (const samples of commands) bench.run(['TS.MADD', ...samples]);
+        return [30, 2500].map((key) => bench.run(['TS.RANGE', key, '-', '+', 'LATEST']));
+      });
+      expect(together).toEqual(apart);
+    },
+  );
+
+  it.each(['first', 'last'])('finds the %s number of a bucket of many chunks, behind NaNs', (name) => {
+    const bench = new SeriesBench();
+    for (const key of ['s', 'edge']) bench.run(['TS.CREATE', key]);
+    bench.run(['TS.CREATERULE', 's', 'edge', 'AGGREGATION', name, 10_000]);
+    const valueAt = (i: number): number | string => (i % 5000 < 1200 || i % 5000 > 3800 ? 'nan' : i);
+    bench.run(['TS.MADD', ...Array.from({ length: 9000 }, (_, i) => ['s', 2 * i, valueAt(i)]).flat()]);
+    bench.run(['TS.MADD', 's', 5001, 1, 's', 15_001, 2, 's', 19_000, 'nan']);
+    expect(bench.run(['TS.RANGE', 'edge', '-', '+', 'LATEST'])).toBe(
+      bench.run(['TS.RANGE', 's', '-', '+', 'AGGREGATION', name, 10_000]),
+    );
+  });
+
+  /** The steps of late samples in a bucket of 100 chunks. Unpacking a chunk is one. */
+  function stepsOfLate(aggregator: string, count: number): number {
+    const bench = loaded(100 * CHUNK_SAMPLES);
+    bench.run(['TS.CREATE', 'out']);
+    bench.run(['TS.CREATERULE', 's', 'out', 'AGGREGATION', aggregator, 1e6]);
+    const [series, writer] = [new SeriesDraft(bench.keys.get('s')!), new SampleWriter()];
+    const steps = Array.from({ length: count }, (_, time) => [
+      ...writer.add(series, { time, value: 0.5 }, 'last', NO_DESTINATIONS),
+    ]);
+    return steps.flat().length + [...writer.settle()].length;
+  }
+
+  it.each(['avg', 'first', 'last'])('unpacks few chunks of a bucket for a late sample under %s', (name) => {
+    expect(stepsOfLate(name, 1)).toBeLessThan(15);
+  });
+
+  it('computes a bucket once for a run of late samples', () => {
+    expect(stepsOfLate('var.p', 40)).toBeLessThan(2 * stepsOfLate('var.p', 1));
   });
 
   it('stays bounded under a retention', () => {

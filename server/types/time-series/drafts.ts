@@ -1,4 +1,5 @@
 import type { ServerCall } from '../../services/call/index.js';
+import type { Steps } from '../../services/data-types/index.js';
 import type { Call } from '../../services/table/index.js';
 import { destinationOf, type Follow, noSeries, sourceOf } from './access.js';
 import type { Destinations } from './compaction.js';
@@ -10,19 +11,62 @@ import { addSample } from './writes.js';
 export const RULE_DENIED =
   'NOPERM TSDB: the series has a compaction rule, and the user may not read and write its destination key';
 
+/** A command goes on for this many steps before it opens all its destinations, so that it can pause. */
+const UNPAUSED_STEPS = 32;
+
 /** The series that one command works on. Each is opened once, and `store` writes those that have changed. */
 export class Drafts<C extends Call = ServerCall> {
   private readonly opened = new Map<string, SeriesDraft>();
   /** The sources that have turned out to hold a dead rule. */
   private stale: Set<string> | undefined;
 
-  constructor(readonly call: C) {}
+  private readonly ends = new Map<string, RuleEnds>();
+  /** True while the command may be paused, so that only the opened series can be used. */
+  private isDetached = false;
+  /** The destinations that have got a closed bucket, once for each bucket, while events are on. */
+  readonly filled: string[] = [];
+
+  constructor(public call: C) {}
+
+  /** Runs the steps, which may pause if they are long. Then it stores the series, and calls `finish`. */
+  change<Result>(this: Drafts, steps: Steps<Result>, finish: (result: Result) => void): void {
+    const { call } = this;
+    call.compute(this.pausing(steps), ([drafts, result]) => {
+      // After a pause these are the drafts of the handler's first run.
+      if (drafts.isDetached) call.reach(drafts.opened.keys());
+      Object.assign(drafts, { call, isDetached: false });
+      drafts.store();
+      for (const key of drafts.filled) call.notify('d', 'ts.add:dest', key);
+      finish(result);
+    });
+  }
+
+  private *pausing<Result>(this: Drafts, steps: Steps<Result>): Steps<[Drafts, Result]> {
+    for (let i = 0; i < UNPAUSED_STEPS; i++) {
+      const step = steps.next();
+      if (step.done) return [this, step.value];
+    }
+    // This loop also meets the series that it opens, whose own rules may run too.
+    for (const draft of this.opened.values()) {
+      this.reachDestinations(draft);
+      for (const { destination } of draft.links.rules) this.follow(destination);
+    }
+    this.isDetached = true;
+    const result = yield* steps;
+    for (const draft of this.opened.values()) if (draft.isChanged) yield void draft.finished();
+    return [this, result];
+  }
+
+  /** Buckets tend to close together, and each fetch runs the command again. So all are fetched at once. */
+  reachDestinations({ links }: SeriesDraft): void {
+    if (!this.isDetached) this.call.reach(links.rules.map(({ destination }) => destination));
+  }
 
   /** Opens one of the command's keys. Returns undefined if it does not hold a series. */
   find(key: string): SeriesDraft | undefined {
     const { call, opened } = this;
     let draft = opened.get(key);
-    if (draft !== undefined || call.typeOf(key) !== TIME_SERIES) return draft;
+    if (draft !== undefined || this.isDetached || call.typeOf(key) !== TIME_SERIES) return draft;
     draft = new SeriesDraft(call.readElements(key, TIME_SERIES)!);
     opened.set(key, draft);
     return draft;
@@ -33,7 +77,7 @@ export class Drafts<C extends Call = ServerCall> {
   }
 
   readonly follow: Follow<SeriesDraft> = (key) =>
-    this.opened.get(key) ?? (this.call.reach([key]) ? this.find(key) : undefined);
+    this.opened.get(key) ?? (!this.isDetached && this.call.reach([key]) ? this.find(key) : undefined);
 
   /** Creates a series. The settings fill in the options that are not given. */
   create(this: Drafts, key: string, given: Partial<Options>, labels: readonly Label[] = []): SeriesDraft {
@@ -65,7 +109,8 @@ export class Drafts<C extends Call = ServerCall> {
   }
 
   destinationsOf(this: Drafts, key: string): Destinations {
-    return new RuleEnds(this, key);
+    if (!this.ends.has(key)) this.ends.set(key, new RuleEnds(this, key));
+    return this.ends.get(key)!;
   }
 
   /** Has `store` remove the dead rules of this source. */
@@ -76,9 +121,9 @@ export class Drafts<C extends Call = ServerCall> {
 
   /** Removes the series' links that the other end does not confirm. That end knows the series as `key`. */
   prune(series: SeriesDraft, key: string): void {
-    const { follow, call } = this;
-    const { source, rules } = series.links;
-    call.reach(rules.map(({ destination }) => destination));
+    const { follow } = this;
+    const { source } = series.links;
+    this.reachDestinations(series);
     series.keepRules((rule) => destinationOf(rule, key, follow) !== undefined);
     if (source !== undefined && sourceOf(series, key, follow) === undefined) series.setSource(undefined);
   }
@@ -101,9 +146,7 @@ class RuleEnds implements Destinations {
 
   of(rule: Rule): SeriesDraft | undefined {
     const { drafts, key } = this;
-    // Buckets tend to close together, and each fetch runs the command again. So fetch all at once.
-    if (!this.isReached)
-      drafts.call.reach(drafts.expect(key).links.rules.map(({ destination }) => destination));
+    if (!this.isReached) drafts.reachDestinations(drafts.expect(key));
     this.isReached = true;
     const destination = destinationOf(rule, key, drafts.follow);
     if (destination === undefined) drafts.markStale(key);
@@ -116,6 +159,6 @@ class RuleEnds implements Destinations {
     if (destination === undefined) return;
     // The destination's retention and IGNORE may drop the result. That is no error of the command.
     addSample(destination, time, value, 'last', drafts.destinationsOf(rule.destination));
-    drafts.call.notify('d', 'ts.add:dest', rule.destination);
+    if (drafts.call.server.keyEvents.isOn) drafts.filled.push(rule.destination);
   }
 }

@@ -1,13 +1,19 @@
+import { StepPace, type Steps, toEnd } from '../../services/data-types/index.js';
 import type { DuplicatePolicy } from './choices.js';
-import { Compaction, type Destinations } from './compaction.js';
+import { Compaction, type Destinations, type KnownTotals } from './compaction.js';
 import type { SeriesDraft } from './draft.js';
+import type { Sample } from './samples.js';
 import type { Series } from './series.js';
 import { bucketStart, later, minus, type Time } from './time.js';
 import { fail } from './words.js';
 
+const LATE = Symbol('late');
 const TOO_OLD = 'ERR TSDB: Timestamp is older than retention';
 const DUPLICATE =
   'ERR TSDB: Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode, or either current or new value is NaN and DUPLICATE_POLICY is MAX/MIN/SUM';
+
+/** The work of storing a sample, in units of one rule's work for an appended one. */
+const SAMPLE_WORK = { appended: 8, late: 512 };
 
 /**
  * Adds a sample under the series' retention, `IGNORE` and this duplicate policy, and runs its rules. Returns
@@ -20,6 +26,76 @@ export function addSample(
   policy: DuplicatePolicy,
   destinations: Destinations,
 ): Time | string {
+  const outcome = store(series, time, value, policy, destinations);
+  if (outcome !== LATE) return outcome;
+  const known: KnownTotals = new Map();
+  for (const i of series.links.rules.keys())
+    toEnd(new Compaction(series, i, destinations, known).upserted(time));
+  return time;
+}
+
+/**
+ * Adds samples like `addSample`, in steps. Late samples that follow each other into one bucket have it
+ * computed only after the last of them, which gives the same result.
+ */
+export class SampleWriter {
+  private readonly pace = new StepPace();
+  /** The latest late sample, while some `rules` have yet to compute its bucket. */
+  private owed:
+    | {
+        readonly series: SeriesDraft;
+        readonly destinations: Destinations;
+        readonly time: Time;
+        rules: number[];
+      }
+    | undefined;
+
+  *add(
+    series: SeriesDraft,
+    { time, value }: Sample,
+    policy: DuplicatePolicy,
+    destinations: Destinations,
+  ): Steps<Time | string> {
+    const { rules } = series.links;
+    const isLate = series.last !== undefined && time <= series.last.time;
+    if (this.owed !== undefined) yield* this.settle(isLate && series === this.owed.series ? time : undefined);
+    const outcome = store(series, time, value, policy, destinations);
+    if (this.pace.isDueAfter(rules.length + (isLate ? SAMPLE_WORK.late : SAMPLE_WORK.appended))) yield;
+    if (outcome !== LATE) return outcome;
+    this.owed = { series, destinations, time, rules: [...rules.keys()] };
+    for (const [i, { aggregator }] of rules.entries()) {
+      if (aggregator !== 'twa') continue;
+      yield* new Compaction(series, i, destinations).refreshNeighbours(time, time);
+      yield;
+    }
+    return time;
+  }
+
+  /** Computes the owed buckets, except those that hold the `next` sample. Call this at the end. */
+  *settle(next?: Time): Steps {
+    const { owed } = this;
+    if (owed === undefined) return;
+    const { series, destinations, time } = owed;
+    const known: KnownTotals = new Map();
+    const left: number[] = [];
+    for (const i of owed.rules) {
+      const rule = series.links.rules[i];
+      if (next !== undefined && bucketStart(rule, next) === bucketStart(rule, time)) left.push(i);
+      else yield* new Compaction(series, i, destinations, known).refresh(time);
+    }
+    owed.rules = left;
+    if (left.length === 0) this.owed = undefined;
+  }
+}
+
+/** Returns `LATE` if it has stored a late sample, for which the rules have yet to run. */
+function store(
+  series: SeriesDraft,
+  time: Time,
+  value: number,
+  policy: DuplicatePolicy,
+  destinations: Destinations,
+): Time | string | typeof LATE {
   const { last, options } = series;
   const ruleCount = series.links.rules.length;
   const isClose =
@@ -32,8 +108,7 @@ export function addSample(
   }
   if (time < series.oldestKept) return TOO_OLD;
   if (!series.upsert(time, value, (old) => resolved(policy, old, value))) return DUPLICATE;
-  for (let i = 0; i < ruleCount; i++) new Compaction(series, i, destinations).upserted(time);
-  return time;
+  return ruleCount === 0 ? time : LATE;
 }
 
 /** The value of a time that is given twice, or undefined if the policy refuses. */
@@ -49,13 +124,19 @@ function resolved(policy: DuplicatePolicy, old: number, value: number): number |
 }
 
 /** Deletes a range, which includes both ends, and runs the rules. Returns the number of deleted samples. */
-export function deleteSamples(series: SeriesDraft, from: Time, to: Time, destinations: Destinations): number {
+export function* deleteSamples(
+  series: SeriesDraft,
+  from: Time,
+  to: Time,
+  destinations: Destinations,
+): Steps<number> {
   const { last, links } = series;
   expectWholeBuckets(series, from);
   if (last === undefined || from > to) return 0;
   const count = series.remove(from, to);
+  const known: KnownTotals = new Map();
   for (let i = 0; i < links.rules.length; i++)
-    new Compaction(series, i, destinations).removed(from, to, last.time);
+    yield* new Compaction(series, i, destinations, known).removed(from, to, last.time);
   return count;
 }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { patchedText } from '../../../storage/values/index.js';
-import { Damage, type Part } from '../../services/data-types/index.js';
+import { Damage, type Part, toEnd } from '../../services/data-types/index.js';
 import { UNMETERED } from '../../services/table/index.js';
 import { partsOf, payloadOfParts } from '../codec.test-support.js';
 import { topK } from './index.js';
@@ -10,7 +10,7 @@ const NO_CHANCE = { next: () => 0 };
 
 function parts(...items: string[]): Part[] {
   const sketch = new Sketch('', UNMETERED, { k: 4, width: 50, depth: 2, decay: 1 });
-  for (const item of items) sketch.add(item, 1 + item.length, NO_CHANCE);
+  for (const item of items) toEnd(sketch.add(item, 1 + item.length, NO_CHANCE));
   return partsOf(topK, patchedText('', sketch.patches(), sketch.length));
 }
 
@@ -19,15 +19,15 @@ it('a dump keeps vacant entries, the empty item and zero bytes', () => {
   const payload = payloadOfParts(topK, dumped);
   expect(partsOf(topK, payload)).toEqual(dumped);
   const sketch = new Sketch(payload, UNMETERED);
-  expect(['', 'a\0b', 'a'].map((item) => sketch.has(item))).toEqual([true, true, false]);
-  expect(['first', 'second'].map((item) => sketch.add(item, 9, NO_CHANCE))).toEqual([undefined, '']);
+  expect(['', 'a\0b', 'a'].map((item) => toEnd(sketch.hasEach([item]))[0])).toEqual([true, true, false]);
+  expect(['first', 'second'].map((item) => toEnd(sketch.add(item, 9, NO_CHANCE)))).toEqual([undefined, '']);
 });
 
 it('an item that Redis has cut at a zero byte is listed, and can be expelled', () => {
   const cut = parts('a\0b').map((part) => (part === 'a\0b\0' ? 'a\0' : part));
   const sketch = new Sketch(payloadOfParts(topK, cut), UNMETERED);
-  expect(sketch.list()).toEqual([['a', 4]]);
-  expect(['1', '2', '3', '4'].map((item) => sketch.add(item, 9, NO_CHANCE)).at(-1)).toBe('a');
+  expect(toEnd(sketch.list())).toEqual([['a', 4]]);
+  expect(['1', '2', '3', '4'].map((item) => toEnd(sketch.add(item, 9, NO_CHANCE))).at(-1)).toBe('a');
 });
 
 it.each<[string, number, Part]>([

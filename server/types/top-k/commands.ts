@@ -1,7 +1,9 @@
 import { parseInteger, parseScore, scoreText } from '../../protocol/formats/index.js';
 import { Errors, fail } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { readsManyItems, type Steps, writesManyItems } from '../../services/data-types/index.js';
 import { type Call, ONE_KEY, textIn } from '../../services/table/index.js';
+import type { Random } from './decay.js';
 import { endOfCells, isDecay, isSize, type Shape, TOP_K } from './shape.js';
 import { Sketch } from './sketch.js';
 
@@ -53,45 +55,60 @@ function add(call: ServerCall, hasIncrements: boolean): void {
   const { argv, reply } = call;
   if (hasIncrements && argv.length % 2 === 1) fail(Errors.arity('topk.incrby'));
   const sketch = sketchOf(call);
-  const expelled: (string | undefined)[] = [];
+  const increments: (readonly [string, number])[] = [];
   let at = 2;
   for (; at < argv.length; at += hasIncrements ? 2 : 1) {
     const increment = hasIncrements ? (parseInteger(argv[at + 1]) ?? -1) : 1;
     if (increment < 0 || increment > MAX_INCREMENT) break;
-    expelled.push(sketch.add(argv[at], increment, call.chance ?? call.server.random));
+    increments.push([argv[at], increment]);
   }
-  save(call, sketch);
-  reply.array(expelled.length + (at < argv.length ? 1 : 0));
-  for (const item of expelled) reply.bulk(item);
-  if (at < argv.length) reply.error(BAD_INCREMENT);
+  call.compute(adding(sketch, increments, call.chance ?? call.server.random), ([changed, expelled]) => {
+    save(call, changed);
+    reply.array(expelled.length + (at < argv.length ? 1 : 0));
+    for (const item of expelled) reply.bulk(item);
+    if (at < argv.length) reply.error(BAD_INCREMENT);
+  });
 }
 
-function query(call: Call): void {
-  const sketch = sketchOf(call);
-  const answers = call.argv.slice(2).map((item) => sketch.has(item));
-  call.reply.array(answers.length);
-  for (const answer of answers) call.reply.boolean(answer);
+function* adding(
+  sketch: Sketch,
+  increments: readonly (readonly [string, number])[],
+  random: Random,
+): Steps<[Sketch, expelled: (string | undefined)[]]> {
+  const expelled: (string | undefined)[] = [];
+  for (const [item, increment] of increments) expelled.push(yield* sketch.add(item, increment, random));
+  return [sketch, expelled];
 }
 
-function count(call: Call): void {
-  const sketch = sketchOf(call);
-  const counts = call.argv.slice(2).map((item) => sketch.count(item));
-  call.reply.array(counts.length);
-  for (const one of counts) call.reply.integer(one);
+function query(call: ServerCall): void {
+  const { argv, reply } = call;
+  call.compute(sketchOf(call).hasEach(argv.slice(2)), (answers) => {
+    reply.array(answers.length);
+    for (const answer of answers) reply.boolean(answer);
+  });
 }
 
-function list(call: Call): void {
+function count(call: ServerCall): void {
+  const { argv, reply } = call;
+  call.compute(sketchOf(call).counts(argv.slice(2)), (counts) => {
+    reply.array(counts.length);
+    for (const one of counts) reply.integer(one);
+  });
+}
+
+function list(call: ServerCall): void {
   const { argv, reply } = call;
   if (argv.length > 3) fail(Errors.arity('topk.list'));
   const hasCounts = argv.length === 3;
   // Redis takes any beginning of the keyword.
   if (hasCounts && !'withcount'.startsWith(argv[2].toLowerCase())) fail('WITHCOUNT keyword expected');
-  const listed = sketchOf(call).list();
-  reply.array(listed.length * (hasCounts ? 2 : 1));
-  for (const [item, number] of listed) {
-    reply.bulk(item);
-    if (hasCounts) reply.integer(number);
-  }
+  call.compute(sketchOf(call).list(), (listed) => {
+    reply.array(listed.length * (hasCounts ? 2 : 1));
+    for (const [item, number] of listed) {
+      reply.bulk(item);
+      if (hasCounts) reply.integer(number);
+    }
+  });
 }
 
 function info(call: Call): void {
@@ -120,6 +137,7 @@ export const topKCommands: readonly ServerCommandSpec[] = [
   {
     ...WRITING,
     name: 'topk.add',
+    mayPause: writesManyItems,
     arity: -3,
     summary: 'Counts items in a Top-K, and returns those that they expel',
     complexity: 'O(N*(D+log(K))) for N items, the depth D and K kept items',
@@ -129,6 +147,8 @@ export const topKCommands: readonly ServerCommandSpec[] = [
   {
     ...WRITING,
     name: 'topk.incrby',
+    // One increment may decay a cell of each row thousands of times.
+    mayPause: () => true,
     arity: -4,
     summary: 'Counts items in a Top-K several times, and returns those that they expel',
     complexity: 'O(N*(D+log(K))+M) for N items, the depth D, K kept items, and M counts that decay',
@@ -138,6 +158,7 @@ export const topKCommands: readonly ServerCommandSpec[] = [
   {
     ...READING,
     name: 'topk.query',
+    mayPause: readsManyItems,
     arity: -3,
     summary: 'Asks which of several items a Top-K keeps',
     complexity: 'O(N) for N items',
@@ -147,6 +168,7 @@ export const topKCommands: readonly ServerCommandSpec[] = [
   {
     ...READING,
     name: 'topk.count',
+    mayPause: readsManyItems,
     arity: -3,
     summary: 'Estimates how often a Top-K has seen each of several items',
     complexity: 'O(N*D) for N items and the depth D',

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Random } from '../../../cluster/environment.js';
 import { seeded } from '../../../compat-tests/harness/seeded.js';
 import { patchedText } from '../../../storage/values/index.js';
+import { toEnd } from '../../services/data-types/index.js';
 import { type Text, UNMETERED } from '../../services/table/index.js';
 import { attack } from './decay.js';
 import { MAX_DEPTH, MAX_K, type Shape } from './shape.js';
@@ -37,7 +38,7 @@ describe('the heap', () => {
         for (const [n, increment] of steps) {
           const [sketch, item] = [open(payload), nameOf(n)];
           const lightest = kept.size < k ? 0 : Math.min(...kept.values());
-          const expelled = sketch.add(item, increment, counted());
+          const expelled = toEnd(sketch.add(item, increment, counted()));
           if (expelled !== undefined)
             expect([kept.get(expelled), kept.delete(expelled)]).toEqual([lightest, true]);
           const count = (totals.get(item) ?? 0) + increment;
@@ -46,8 +47,8 @@ describe('the heap', () => {
           payload = saved(sketch, payload);
         }
         const sketch = open(payload);
-        expect(new Map(sketch.list())).toEqual(kept);
-        for (let n = 0; n <= 30; n++) expect(sketch.has(nameOf(n))).toBe(kept.has(nameOf(n)));
+        expect(new Map(toEnd(sketch.list()))).toEqual(kept);
+        for (let n = 0; n <= 30; n++) expect(toEnd(sketch.hasEach([nameOf(n)]))[0]).toBe(kept.has(nameOf(n)));
       }),
       { numRuns: 40 },
     );
@@ -55,8 +56,9 @@ describe('the heap', () => {
 
   it('does not grow while items of similar lengths pass through, and keeps no trace of them', () => {
     const [sketch, random] = [blank({ k: 4, width: 1, depth: 1, decay: 1 }), counted()];
-    for (let i = 0; i < 5000; i++) sketch.add(`${i % 2 ? 'secret' : ''}${i}`.repeat(1 + (i % 9)), 1, random);
-    for (let i = 0; i < 4; i++) sketch.add(`last ${i}`, 10 * 3 ** i, random);
+    for (let i = 0; i < 5000; i++)
+      toEnd(sketch.add(`${i % 2 ? 'secret' : ''}${i}`.repeat(1 + (i % 9)), 1, random));
+    for (let i = 0; i < 4; i++) toEnd(sketch.add(`last ${i}`, 10 * 3 ** i, random));
     expect(sketch.length).toBeLessThan(4 * 300 + 200);
     expect(saved(sketch)).not.toContain('secret');
   });
@@ -64,7 +66,7 @@ describe('the heap', () => {
 
 it('an add to a Top-K of 100,000 items reads and writes only a few chunks for each level', () => {
   const [full, random] = [blank({ k: 100_000, width: 100_000, depth: 2, decay: 0.9 }), counted()];
-  for (let i = 0; i < 20_000; i++) full.add(`item ${i}`, 1 + (i % 50), random);
+  for (let i = 0; i < 20_000; i++) toEnd(full.add(`item ${i}`, 1 + (i % 50), random));
   const payload = saved(full);
   let reads = 0;
   const slice = (start: number, end: number): string => {
@@ -72,8 +74,8 @@ it('an add to a Top-K of 100,000 items reads and writes only a few chunks for ea
     return payload.slice(start, end);
   };
   const sketch = open({ length: payload.length, slice });
-  sketch.add('newcomer', 1000, random);
-  expect(sketch.has('newcomer')).toBe(true);
+  toEnd(sketch.add('newcomer', 1000, random));
+  expect(toEnd(sketch.hasEach(['newcomer']))[0]).toBe(true);
   expect(Math.max(reads / 256, sketch.patches().length)).toBeLessThan(3 * Math.log2(100_000));
 });
 
@@ -118,15 +120,15 @@ describe('decay', () => {
   it('a command whose units nearly all succeed is refused before it holds the server', () => {
     const [sketch, random] = [blank({ k: 1, width: 1, depth: 7, decay: 1 - 1e-9 }), counted()];
     expect(() => {
-      for (let i = 0; i < 10_000; i++) sketch.add(String(i), 100_000, random);
+      for (let i = 0; i < 10_000; i++) toEnd(sketch.add(String(i), 100_000, random));
     }).toThrow(/steps in a Top-K/);
   });
 });
 
 it('a counter stays at its highest value', () => {
   const [sketch, random] = [blank({ k: 1, width: 1, depth: 1, decay: 0.9 }), counted()];
-  for (let i = 0; i < 43_000; i++) sketch.add('a', 100_000, random);
-  expect(sketch.list()).toEqual([['a', 2 ** 32 - 1]]);
+  for (let i = 0; i < 43_000; i++) toEnd(sketch.add('a', 100_000, random));
+  expect(toEnd(sketch.list())).toEqual([['a', 2 ** 32 - 1]]);
 });
 
 it.each([{ k: MAX_K + 1 }, { depth: MAX_DEPTH + 1 }, { width: 2 ** 32 - 1 }])('%j is refused', (beyond) => {

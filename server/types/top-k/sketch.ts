@@ -1,6 +1,7 @@
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { murmur32 } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
+import { StepPace, type Steps, workToHash } from '../../services/data-types/index.js';
 import { type Meter, PatchedBytes, type Text } from '../../services/table/index.js';
 import { attack, type Random } from './decay.js';
 import { Heap } from './heap.js';
@@ -18,6 +19,8 @@ const BYTES_PER_STEP = 32;
 /** The memory of a listed item, besides its bytes. */
 const LISTED_BYTES = 96;
 
+type Listed = readonly [item: string, count: number];
+
 export function fingerprintOf(item: string): number {
   return murmur32(item, FINGERPRINT_SEED);
 }
@@ -28,6 +31,7 @@ export class Sketch {
   readonly shape: Shape;
   readonly heap: Heap;
   private steps = 0;
+  private readonly pace = new StepPace();
 
   /** With a `shape`, the payload must be empty, and the sketch is new. */
   constructor(
@@ -50,44 +54,71 @@ export class Sketch {
   }
 
   /** Returns the item that this one has expelled from the heap. */
-  add(item: string, increment: number, random: Random): string | undefined {
+  *add(item: string, increment: number, random: Random): Steps<string | undefined> {
     this.spendOn(item);
-    const fingerprint = fingerprintOf(item);
-    let most = 0;
-    for (let row = 0; row < this.shape.depth; row++)
-      most = Math.max(most, this.addToCell(this.cellOf(item, row), fingerprint, increment, random));
-    return most >= this.heap.countAt(0) ? this.heap.put(item, fingerprint, most) : undefined;
-  }
-
-  has(item: string): boolean {
-    return this.heap.has(item, fingerprintOf(item));
-  }
-
-  /** As in Redis, an item of the heap counts as 0 once all its cells have fallen below the heap's root. */
-  count(item: string): number {
-    this.spendOn(item);
-    const { bytes, heap } = this;
     const fingerprint = fingerprintOf(item);
     let most = 0;
     for (let row = 0; row < this.shape.depth; row++) {
-      const cell = this.cellOf(item, row);
-      if (bytes.u32(cell) === fingerprint) most = Math.max(most, bytes.u32(cell + 4));
+      const before = this.steps;
+      most = Math.max(most, this.addToCell(this.cellOf(item, row), fingerprint, increment, random));
+      if (this.pace.isDueAfter(workToHash(item) + this.steps - before)) yield;
     }
-    return most < heap.countAt(0) && heap.has(item, fingerprint) ? 0 : most;
+    return most >= this.heap.countAt(0) ? this.heap.put(item, fingerprint, most) : undefined;
+  }
+
+  *hasEach(items: readonly string[]): Steps<boolean[]> {
+    const answers: boolean[] = [];
+    for (const item of items) {
+      answers.push(this.heap.has(item, fingerprintOf(item)));
+      if (this.pace.isDueAfter(workToHash(item))) yield;
+    }
+    return answers;
+  }
+
+  /**
+   * It goes row by row, so that the chunks of a row are read once. As in Redis, an item of the heap counts as
+   * 0 once all its cells have fallen below the heap's root.
+   */
+  *counts(items: readonly string[]): Steps<number[]> {
+    const { bytes, heap, pace } = this;
+    for (const item of items) this.spendOn(item);
+    const fingerprints = items.map(fingerprintOf);
+    const counts = items.map(() => 0);
+    for (let row = 0; row < this.shape.depth; row++)
+      for (let i = 0; i < items.length; i++) {
+        const cell = this.cellOf(items[i], row);
+        if (bytes.u32(cell) === fingerprints[i]) counts[i] = Math.max(counts[i], bytes.u32(cell + 4));
+        if (pace.isDueAfter(workToHash(items[i]))) yield;
+      }
+    const least = heap.countAt(0);
+    for (let i = 0; i < items.length; i++) {
+      if (counts[i] < least && heap.has(items[i], fingerprints[i])) counts[i] = 0;
+      if (pace.isDueAfter(1)) yield;
+    }
+    return counts;
   }
 
   /** Returns the items with falling counts. Equal counts keep the order of the heap. */
-  list(): (readonly [item: string, count: number])[] {
-    const { heap } = this;
-    const listed: (readonly [string, number])[] = [];
+  *list(): Steps<Listed[]> {
+    const { heap, pace } = this;
+    const byCount = new Map<number, Listed[]>();
     for (let place = 0; place < this.shape.k; place++) {
+      if (pace.isDueAfter(1)) yield;
       if (heap.countAt(place) === 0) continue;
       const entry = heap.entry(place);
       const item = heap.itemOf(entry)!;
       this.meter.take(LISTED_BYTES + item.length);
-      listed.push([item, entry.count]);
+      const equals = byCount.get(entry.count);
+      if (equals === undefined) byCount.set(entry.count, [[item, entry.count]]);
+      else equals.push([item, entry.count]);
     }
-    return listed.sort((a, b) => b[1] - a[1]);
+    const listed: Listed[] = [];
+    for (const count of Uint32Array.from(byCount.keys()).sort().reverse())
+      for (const one of byCount.get(count)!) {
+        listed.push(one);
+        if (pace.isDueAfter(1)) yield;
+      }
+    return listed;
   }
 
   /** Returns the cell's count if the cell is the item's afterwards, and otherwise 0. */

@@ -38,7 +38,7 @@ export function readBorrowed(host: ExecHost, calls: readonly CommandCall[], orEl
 
 function isShort({ coordinator }: ExecHost, call: CommandCall): boolean {
   const { row, argv, client } = call.command;
-  if (!row.isShort || row.savesResult !== undefined || call.followsLinks) return false;
+  if (!row.isShort || row.savesResult !== undefined || call.followsLinks || call.mayPause) return false;
   if (client.tracking !== null || call.readLevel === SERIAL || row.mayReplyAtLength(argv, false))
     return false;
   return coordinator.aboveMajority(call) === 0;

@@ -91,6 +91,11 @@ export class ScriptPace {
     return false;
   }
 
+  /** Makes the attempt a long one at once, or else throws what drops it until it can be. */
+  suspend(): void {
+    if (!this.becomesLong()) throw this.run.restartAsLong();
+  }
+
   private becomesLong(): boolean {
     return this.run.mayStay && this.operation.suspend();
   }

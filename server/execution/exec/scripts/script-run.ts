@@ -213,6 +213,7 @@ export class ScriptRun implements ScriptCalls {
 
   command(argv: string[], canPause: boolean): string | undefined {
     if (this.pace.isDue(canPause, true)) return undefined;
+    this.atomic.pausingPace = canPause ? this.pace : undefined;
     try {
       return this.checkAndRun(argv);
     } catch (thrown) {

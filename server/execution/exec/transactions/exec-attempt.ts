@@ -34,17 +34,17 @@ export class Trial extends Overlay<KeyRecord> {
 
 /**
  * One attempt to run the commands of a transaction, or a single script or SORT, on an overlay. Most attempts
- * finish in one turn. One with a script or walk can pause, and then goes on turn by turn while its operation
- * is suspended and holds its keys. After the last turn the operation's owner runs the request once more,
- * which commits the overlay.
+ * finish in one turn. One with a script, a walk or a long command can pause, and then goes on turn by turn
+ * while its operation is suspended and holds its keys. After the last turn the operation's owner runs the
+ * request once more, which commits the overlay.
  */
 export class ExecAttempt implements LongScript {
   readonly overlay: Overlay<KeyRecord>;
-  /** Undefined if there is no script and no walk. */
+  /** Undefined if no command can pause. */
   readonly pace: ScriptPace | undefined;
   /** The script that has begun and not finished. */
   private script: ScriptRun | undefined;
-  /** The EVAL or FCALL that has begun last, or else the first one, or else the first walk. */
+  /** The EVAL or FCALL that has begun last, or else the first command that can pause. */
   private scriptCommand: QueuedCommand | undefined;
   /** How a paused attempt has ended. It stays undefined if the suspension did not stay intact. */
   end: AttemptEnd | undefined;
@@ -63,7 +63,12 @@ export class ExecAttempt implements LongScript {
     readonly trial?: Trial,
   ) {
     this.overlay = new Overlay(trial);
-    this.scriptCommand = run.withKeys.find(({ row }) => row.isScript) ?? run.withKeys.find(isWalk);
+    // A piece of a long EXEC has its locks already, and the trial of a whole one must end in its turn.
+    const mayHold = run.hold === undefined && (trial === undefined || run.input.settings.stage === 'trial');
+    this.scriptCommand =
+      run.withKeys.find(({ row }) => row.isScript) ??
+      run.withKeys.find(isWalk) ??
+      run.withKeys.find(({ row, argv }) => mayHold && row.mayPause(argv));
     this.pace = this.scriptCommand && new ScriptPace(run, operation, run.executor.server.scripts.long);
   }
 
@@ -80,6 +85,7 @@ export class ExecAttempt implements LongScript {
       if (!(thrown instanceof CommandError)) throw thrown;
       return Failure.parse(message);
     } finally {
+      this.run.pausingPace = undefined;
       if (this.trial !== undefined) Object.assign(stats, { hits, misses });
     }
   }
@@ -103,6 +109,7 @@ export class ExecAttempt implements LongScript {
 
   /** Returns undefined if the command has paused. A script that has begun decides that itself. */
   private runCommand(command: QueuedCommand): ReplyBytes | undefined {
+    this.run.pausingPace = this.pace;
     try {
       if (!command.row.isScript) return this.run.runCommand(command);
       this.scriptCommand = command;

@@ -1,4 +1,10 @@
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import {
+  answerEach,
+  readsManyItems,
+  type Steps,
+  writesManyItems,
+} from '../../../services/data-types/index.js';
 import { type Call, textIn } from '../../../services/table/index.js';
 import { Filter } from '../filter.js';
 import { BLOOM_FILTER } from '../layout.js';
@@ -10,6 +16,7 @@ import { defaultsOf, parseInsert, parseReserve } from './options.js';
 
 /** The answer for one item, or an error line. */
 type Answer = boolean | string;
+type Answering = (call: Call, answers: readonly Answer[]) => void;
 
 function reserve(call: ServerCall): void {
   const reservation = parseReserve(call);
@@ -18,25 +25,38 @@ function reserve(call: ServerCall): void {
   call.reply.ok();
 }
 
-/**
- * Adds the items from `argv[first]` on. As in Redis, the answers end at the first item that finds no room.
- */
-function add(call: Call, first: number, reservation: Reservation | undefined): Answer[] {
-  const { argv } = call;
+/** Adds the items from `argv[first]` on. */
+function add(call: ServerCall, first: number, reservation: Reservation | undefined, answer: Answering): void {
   const filter = filterOf(call) ?? newFilter(call, reservation ?? notFound());
-  const answers: Answer[] = [];
-  for (let i = first; i < argv.length && typeof answers.at(-1) !== 'string'; i++)
-    answers.push(filter.add(argv[i]));
-  save(call, filter);
-  return answers;
+  call.compute(adding(filter, call.argv.slice(first)), ([changed, answers]) => {
+    save(call, changed);
+    answer(call, answers);
+  });
+}
+
+/** As in Redis, the answers end at the first item that finds no room. */
+function* adding(filter: Filter, items: readonly string[]): Steps<[Filter, Answer[]]> {
+  const isError = (answer: Answer): boolean => typeof answer === 'string';
+  return [filter, yield* answerEach(filter, items, (item) => filter.add(item), isError)];
 }
 
 /** As in Redis, a key of another type has no items. */
-function find(call: Call): Answer[] {
-  const [, key, ...items] = call.argv;
+function filterToAsk(call: Call): Filter | undefined {
+  const key = call.argv[1];
   const value = call.readAny(key);
-  const filter = value?.type === BLOOM_FILTER ? new Filter(textIn(value), call.meterOf(key)) : undefined;
-  return items.map((item) => filter?.has(item) ?? false);
+  return value?.type === BLOOM_FILTER ? new Filter(textIn(value), call.meterOf(key)) : undefined;
+}
+
+function findMany(call: ServerCall): void {
+  const filter = filterToAsk(call);
+  const items = call.argv.slice(2);
+  if (filter === undefined) return replyWithAll(call, Array<Answer>(items.length).fill(false));
+  const steps = answerEach(filter, items, (item) => filter.has(item));
+  call.compute(steps, (answers) => replyWithAll(call, answers));
+}
+
+function replyWithOne(call: Call, [answer]: readonly Answer[]): void {
+  replyWith(call, answer);
 }
 
 function replyWith({ reply }: Call, answer: Answer): void {
@@ -66,26 +86,28 @@ export const bloomCommands: readonly ServerCommandSpec[] = [
     summary: 'Adds an item to a Bloom filter',
     complexity: 'O(K) for the K hashes of all layers',
     syntax: 'BF.ADD key item',
-    run: (call) => replyWith(call, add(call, 2, defaultsOf(call))[0]),
+    run: (call) => add(call, 2, defaultsOf(call), replyWithOne),
   },
   {
     ...WRITING,
     name: 'bf.madd',
+    mayPause: writesManyItems,
     arity: -3,
     summary: 'Adds several items to a Bloom filter',
     complexity: 'O(N*K) for N items and the K hashes of all layers',
     syntax: 'BF.MADD key item [item ...]',
-    run: (call) => replyWithAll(call, add(call, 2, defaultsOf(call))),
+    run: (call) => add(call, 2, defaultsOf(call), replyWithAll),
   },
   {
     ...WRITING,
     name: 'bf.insert',
+    mayPause: writesManyItems,
     arity: -4,
     summary: 'Adds items to a Bloom filter, with options for creating it',
     complexity: 'O(N*K) for N items and the K hashes of all layers',
     syntax:
       'BF.INSERT key [CAPACITY capacity] [ERROR error] [EXPANSION expansion] [NOCREATE] [NONSCALING] ITEMS item [item ...]',
-    run: (call) => replyWithAll(call, add(call, ...parseInsert(call))),
+    run: (call) => add(call, ...parseInsert(call), replyWithAll),
   },
   {
     ...READING,
@@ -94,16 +116,17 @@ export const bloomCommands: readonly ServerCommandSpec[] = [
     summary: 'Asks whether a Bloom filter may have an item',
     complexity: 'O(K) for the K hashes of all layers',
     syntax: 'BF.EXISTS key item',
-    run: (call) => replyWith(call, find(call)[0]),
+    run: (call) => call.reply.boolean(filterToAsk(call)?.has(call.argv[2]) ?? false),
   },
   {
     ...READING,
     name: 'bf.mexists',
+    mayPause: readsManyItems,
     arity: -3,
     summary: 'Asks which of several items a Bloom filter may have',
     complexity: 'O(N*K) for N items and the K hashes of all layers',
     syntax: 'BF.MEXISTS key item [item ...]',
-    run: (call) => replyWithAll(call, find(call)),
+    run: findMany,
   },
   ...infoCommands,
   ...dumpCommands,

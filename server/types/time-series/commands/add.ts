@@ -1,7 +1,9 @@
 import { parseInt64, parseScore } from '../../../protocol/formats/index.js';
 import { CommandError, Refusal, type ReplyWriter } from '../../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import type { Steps } from '../../../services/data-types/index.js';
 import { wrongType } from '../access.js';
+import type { DuplicatePolicy } from '../choices.js';
 import { parseCreateOptions, parsePolicy } from '../create-options.js';
 import type { SeriesDraft } from '../draft.js';
 import { Drafts, RULE_DENIED } from '../drafts.js';
@@ -10,7 +12,7 @@ import type { Sample } from '../samples.js';
 import { serverTime } from '../server-time.js';
 import { parseTime, type Time } from '../time.js';
 import { fail, indexOfOption, wrongArity } from '../words.js';
-import { addSample } from '../writes.js';
+import { SampleWriter } from '../writes.js';
 import { CREATE_OPTIONS, LABELS_OPTION, RUNS_RULES, WRITE } from './row.js';
 
 const NO_SERIES = 'ERR TSDB: the key is not a TSDB key';
@@ -54,7 +56,28 @@ function createdBySample(drafts: Drafts, key: string, optionsAt: number): Series
   return series;
 }
 
-function add(drafts: Drafts): Time | string {
+/** A sample that a series is to take, or an error line. */
+type Addition =
+  | {
+      readonly key: string;
+      readonly series: SeriesDraft;
+      readonly sample: Sample;
+      readonly policy: DuplicatePolicy;
+    }
+  | string;
+
+function* adding(drafts: Drafts, additions: Iterable<Addition>): Steps<(Time | string)[]> {
+  const writer = new SampleWriter();
+  const outcomes: (Time | string)[] = [];
+  for (const one of additions) {
+    if (typeof one === 'string') outcomes.push(one);
+    else outcomes.push(yield* writer.add(one.series, one.sample, one.policy, drafts.destinationsOf(one.key)));
+  }
+  yield* writer.settle();
+  return outcomes;
+}
+
+function parseAddition(drafts: Drafts): Addition {
   const { call } = drafts;
   const { argv } = call;
   const key = argv[1];
@@ -64,9 +87,7 @@ function add(drafts: Drafts): Time | string {
   if (old === undefined && call.exists(key)) return NO_SERIES;
   const series = old ?? createdBySample(drafts, key, 4);
   const policy = (old && parsePolicy(argv, 'on_duplicate', 4)) ?? series.options.duplicatePolicy;
-  return (
-    drafts.denialOf(key) ?? addSample(series, sample.time, sample.value, policy, drafts.destinationsOf(key))
-  );
+  return drafts.denialOf(key) ?? { key, series, sample, policy };
 }
 
 export const addCommand: ServerCommandSpec = {
@@ -80,17 +101,39 @@ export const addCommand: ServerCommandSpec = {
   syntax: `TS.ADD key timestamp value ${CREATE_OPTIONS} [ON_DUPLICATE policy] ${LABELS_OPTION}`,
   run(call) {
     const drafts = new Drafts(call);
+    let addition: Addition;
     try {
-      writeOutcome(call.reply, add(drafts));
+      addition = parseAddition(drafts);
     } catch (thrown) {
       if (!(thrown instanceof CommandError) || thrown instanceof Refusal) throw thrown;
       // A wrong option is an ordinary reply, because Redis publishes the event for it too.
-      call.reply.error(thrown.message);
+      addition = thrown.message;
     }
-    drafts.store();
-    call.notify('d', 'ts.add', call.argv[1]);
+    drafts.change(adding(drafts, [addition]), ([outcome]) => {
+      writeOutcome(call.reply, outcome);
+      call.notify('d', 'ts.add', call.argv[1]);
+    });
   },
 };
+
+/** Opens the series of TS.MADD at once, and parses each sample when its turn has come. */
+function additionsOf(drafts: Drafts, now: number): Iterable<Addition> {
+  const { argv } = drafts.call;
+  const denials = new Map<string, string | undefined>();
+  for (let at = 1; at < argv.length; at += 3)
+    if (!denials.has(argv[at])) denials.set(argv[at], drafts.find(argv[at]) && drafts.denialOf(argv[at]));
+  function* parsed(): Iterable<Addition> {
+    for (let at = 1; at < argv.length; at += 3) {
+      const key = argv[at];
+      const sample = parseSample(argv[at + 1], argv[at + 2], now);
+      const series = drafts.find(key);
+      if (typeof sample === 'string') yield sample;
+      else if (series === undefined) yield NO_SERIES;
+      else yield denials.get(key) ?? { key, series, sample, policy: series.options.duplicatePolicy };
+    }
+  }
+  return parsed();
+}
 
 export const maddCommand: ServerCommandSpec = {
   ...WRITE,
@@ -104,7 +147,7 @@ export const maddCommand: ServerCommandSpec = {
   complexity: 'O(N * M) for N samples and M rules',
   syntax: 'TS.MADD key timestamp value [key timestamp value ...]',
   run(call) {
-    const { argv, reply } = call;
+    const { argv, reply, isReplayed } = call;
     if (argv.length % 3 !== 1) wrongArity('ts.madd');
     const drafts = new Drafts(call);
     // As in Redis, all samples with `*` get one time.
@@ -113,26 +156,19 @@ export const maddCommand: ServerCommandSpec = {
       call,
       stamped.map((key) => drafts.find(key)),
     );
-    const outcomes: (Time | string)[] = [];
-    for (let at = 1; at < argv.length; at += 3) {
-      const sample = parseSample(argv[at + 1], argv[at + 2], now);
-      const series = drafts.find(argv[at]);
-      if (typeof sample === 'string') outcomes.push(sample);
-      else if (series === undefined) outcomes.push(NO_SERIES);
-      else {
-        const { duplicatePolicy } = series.options;
-        const destinations = drafts.destinationsOf(argv[at]);
-        const denial = drafts.denialOf(argv[at]);
-        outcomes.push(denial ?? addSample(series, sample.time, sample.value, duplicatePolicy, destinations));
-      }
+    function* taking(): Steps<(Time | string)[]> {
+      const outcomes = yield* adding(drafts, additions);
+      // Redis replicates only the samples that it has taken, so an importer must not go on without one.
+      const lost = isReplayed ? outcomes.find((outcome) => typeof outcome === 'string') : undefined;
+      if (lost !== undefined) throw new CommandError(lost);
+      return outcomes;
     }
-    // Redis replicates only the samples that it has taken, so an importer must not go on without one.
-    const lost = call.isReplayed ? outcomes.find((outcome) => typeof outcome === 'string') : undefined;
-    if (lost !== undefined) throw new CommandError(lost);
-    reply.array(outcomes.length);
-    for (const outcome of outcomes) writeOutcome(reply, outcome);
-    drafts.store();
-    for (let at = 1; at < argv.length; at += 3) call.notify('d', 'ts.add', argv[at]);
+    const additions = additionsOf(drafts, now);
+    drafts.change(taking(), (outcomes) => {
+      reply.array(outcomes.length);
+      for (const outcome of outcomes) writeOutcome(reply, outcome);
+      for (let at = 1; at < argv.length; at += 3) call.notify('d', 'ts.add', argv[at]);
+    });
   },
 };
 
@@ -155,12 +191,11 @@ function increment(call: ServerCall, name: string, sign: 1 | -1): void {
   if (time < last.time)
     throw new CommandError('TSDB: timestamp must be equal to or higher than the maximum existing timestamp');
   if (Number.isNaN(last.value)) fail('cannot increment/decrement NaN value');
-  writeOutcome(
-    call.reply,
-    addSample(series, time, last.value + sign * amount, 'last', drafts.destinationsOf(key)),
-  );
-  drafts.store();
-  call.notify('g', name, key);
+  const sample = { time, value: last.value + sign * amount };
+  drafts.change(adding(drafts, [{ key, series, sample, policy: 'last' }]), ([outcome]) => {
+    writeOutcome(call.reply, outcome);
+    call.notify('g', name, key);
+  });
 }
 
 function incrementCommand(name: string, sign: 1 | -1, summary: string): ServerCommandSpec {

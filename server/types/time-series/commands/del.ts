@@ -21,9 +21,9 @@ export const delCommand: ServerCommandSpec = {
     const denial = drafts.denialOf(key);
     if (denial !== undefined) throw new CommandError(denial);
     drafts.prune(series, key);
-    const count = deleteSamples(series, from, to, drafts.destinationsOf(key));
-    drafts.store();
-    call.notify('d', 'ts.del', key);
-    call.reply.integer(count);
+    drafts.change(deleteSamples(series, from, to, drafts.destinationsOf(key)), (count) => {
+      call.notify('d', 'ts.del', key);
+      call.reply.integer(count);
+    });
   },
 };

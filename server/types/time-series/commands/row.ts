@@ -9,7 +9,7 @@ export const WRITE = { ...ROW, flags: ['write', 'denyoom', 'module'], notifies: 
 export const DELETION = { ...WRITE, flags: ['write', 'module'] } as const;
 
 /** A write whose samples the rules take to their destinations. */
-export const RUNS_RULES = { followsLinks: true, checksRights: true } as const;
+export const RUNS_RULES = { followsLinks: true, checksRights: true, mayPause: () => true } as const;
 
 export const CREATE_OPTIONS =
   '[RETENTION retention] [ENCODING COMPRESSED | UNCOMPRESSED] [CHUNK_SIZE size] [DUPLICATE_POLICY policy] [IGNORE time difference]';

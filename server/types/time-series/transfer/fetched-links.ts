@@ -4,6 +4,7 @@
 import { NamedElements } from '../../../../storage/values/index.js';
 import { shownKey } from '../../../protocol/formats/index.js';
 import type { Ask, LinkedKey } from '../../../services/data-types/index.js';
+import { toEnd } from '../../../services/data-types/index.js';
 import { Totals } from '../aggregators.js';
 import { type Aggregator, parseAggregator } from '../choices.js';
 import { Compaction, NO_DESTINATIONS } from '../compaction.js';
@@ -66,7 +67,7 @@ export async function fetchLinks(linked: LinkedKey): Promise<string | undefined>
   );
   const { last } = draft;
   if (last !== undefined && rules.length > 0) {
-    for (const i of rules.keys()) new Compaction(draft, i, NO_DESTINATIONS).upserted(last.time);
+    for (const i of rules.keys()) toEnd(new Compaction(draft, i, NO_DESTINATIONS).upserted(last.time));
     if (hasLatest) await correctOpenBuckets(draft, linked);
   }
   return draft.finished().toPayload();

@@ -40,7 +40,7 @@ export function* rehearse(
   const { length } = source.links.rules;
   const starts = source.openBuckets.map((bucket) => bucket?.start);
   for (const [from, to] of gone) {
-    deleteSamples(source, from, to, destinations);
+    yield* deleteSamples(source, from, to, destinations);
     if (out.shouldPause(length * BUCKET_WORK)) yield;
   }
   // A deletion has opened an earlier bucket again, which Redis does not do.

@@ -3,6 +3,7 @@
 import { parseScore } from '../../../protocol/formats/index.js';
 import type { ReplyWriter } from '../../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import type { Steps } from '../../../services/data-types/index.js';
 import { effortOf } from '../../../services/nearest/index.js';
 import { scoreOf } from '../distance.js';
 import { compileFilter, type Filter } from '../filter/index.js';
@@ -24,6 +25,9 @@ import {
 } from './arguments.js';
 import { replyWithMembers, writeDouble } from './replies.js';
 import { FAST_READ, READ } from './row.js';
+
+/** A shorter expression ends soon in any set that the short ways of a read serve. */
+const SHORT_FILTER_BYTES = 256;
 
 interface Options {
   count: number;
@@ -82,7 +86,12 @@ function replyWithSearch(
   function* slices(): Sliced {
     yield* write(yield* search.run());
   }
-  replyWithMembers(call, set, { shown, read: size, extraWork: query.filter?.workOf('') ?? 0 }, slices());
+  const extraWork = query.filter?.workOf(set.elements.bytes / Math.max(1, size)) ?? 0;
+  if (call.mayReplyLater) replyWithMembers(call, set, { shown, read: size, extraWork }, slices());
+  else
+    call.compute(search.run() as Steps<Hit[]>, (hits) =>
+      replyWithMembers(call, set, { shown, read: shown }, write(hits)),
+    );
 }
 
 function* writeHits(reply: ReplyWriter, set: VectorSet, hits: readonly Hit[], options: Options): Sliced {
@@ -105,6 +114,7 @@ function* writeHits(reply: ReplyWriter, set: VectorSet, hits: readonly Hit[], op
 const similar: ServerCommandSpec = {
   ...READ,
   name: 'vsim',
+  mayPause: (argv) => argv.some((word, at) => at > 3 && word.length > SHORT_FILTER_BYTES),
   arity: -4,
   summary: 'Finds the members whose vectors point most nearly in a given direction',
   note: 'A search with `TRUTH` or `FILTER` is exact. `FILTER-EF` and `NOTHREAD` have no effect.',

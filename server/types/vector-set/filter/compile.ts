@@ -5,7 +5,7 @@ import { Tokens } from './tokens.js';
 import type { Value } from './values.js';
 
 /** Applies the operator if there is one. Otherwise it pushes a field, or the value if `field` is -1. */
-interface Instruction {
+export interface Instruction {
   readonly operator: Operator | undefined;
   readonly field: number;
   readonly value: Value;

@@ -1,7 +1,9 @@
 // compat-tests/vector-sets/vector-filters.test.ts compares the language with Redis. These are RingKV's own bounds.
+
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Refusal } from '../../../protocol/resp/index.js';
+import { toEnd } from '../../../services/data-types/index.js';
 import { compileFilter } from './index.js';
 
 const DEEP = 200_000;
@@ -20,14 +22,14 @@ it('an element without attributes matches nothing', () => {
 it('a list in the expression adds no work for an element', () => {
   const long = compileFilter(`.id in [${Array.from({ length: 50_000 }, (_, i) => `"id${i}"`)}]`);
   expect(['{"id":"id49999"}', '{"id":"id50000"}'].map((one) => long.matches(one))).toEqual([true, false]);
-  expect(long.workOf('{}')).toBe(compileFilter('.id in []').workOf('{}'));
+  expect(long.workOf(2)).toBe(compileFilter('.id in []').workOf(2));
 });
 
 it('too long an expression, and too much work for one element, are refused', () => {
   expect(() => compileFilter(`1${' '.repeat(2 ** 20)}`)).toThrow(Refusal);
   const filter = compileFilter(`${'"b" in .a or '.repeat(1000)}1`);
   expect(filter.matches('{"a":"a"}')).toBe(true);
-  expect(() => filter.matches(`{"a":"${'a'.repeat(100_000)}"}`)).toThrow(Refusal);
+  expect(() => toEnd(filter.matchesInSlices(`{"a":"${'a'.repeat(100_000)}"}`))).toThrow(Refusal);
 });
 
 it('a long text is found within another exactly if it is there', () => {

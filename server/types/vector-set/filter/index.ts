@@ -1,20 +1,24 @@
 // The expressions of VSIM's FILTER. README.md describes the language.
 
 import { Refusal } from '../../../protocol/resp/index.js';
+import { Pace, type Sliced } from '../pace.js';
 import { fieldOf } from './attributes.js';
-import { compile, type Program } from './compile.js';
+import { compile, type Instruction, type Program } from './compile.js';
 import { isTrue, type Value } from './values.js';
 
 /** A longer expression is refused, since it is compiled without a pause. */
 const MOST_EXPRESSION_BYTES = 1024 * 1024;
-/** A search is refused at an element whose `workOf` is higher, since judging an element cannot pause. */
+/** A search is refused at an element whose `workOf` is higher, since each such element may take a second. */
 const MOST_WORK = 2 ** 26;
+/** An element whose `workOf` is higher is judged in slices. */
+const UNSLICED_WORK = 256 * 1024;
 /** An instruction takes about as long as reading this many bytes of attributes. */
 const INSTRUCTION_WORK = 8;
 
 export class Filter {
   private readonly fields: Value[] = [];
   private readonly stack: Value[] = [];
+  private top = -1;
   /** How often the attributes may be read through, which is once for each mention of a field. */
   private readonly passes: number;
   private readonly ownWork: number;
@@ -28,36 +32,60 @@ export class Filter {
     );
   }
 
-  /** The most work that `matches` takes, in bytes read. */
-  workOf(attributes: string): number {
-    return this.ownWork + this.passes * attributes.length;
+  /** The most work that judging attributes of this length takes, in bytes read. */
+  workOf(attributeBytes: number): number {
+    return this.ownWork + this.passes * attributeBytes;
+  }
+
+  /** Whether the attributes must be judged by `matchesInSlices`. */
+  takesLong(attributes: string): boolean {
+    return this.workOf(attributes.length) > UNSLICED_WORK;
   }
 
   /** An element without attributes matches no expression. */
   matches(attributes: string | undefined): boolean {
     if (attributes === undefined) return false;
-    if (this.workOf(attributes) > MOST_WORK)
-      throw new Refusal(
-        `ERR this FILTER names fields too often for attributes of ${attributes.length} bytes`,
-      );
-    const { fields, stack } = this;
     const { names, instructions } = this.program;
     // A missing field fails the whole expression, even in a branch of `or` that is not needed.
+    for (let i = 0; i < names.length; i++) if (!this.load(attributes, i)) return false;
+    this.top = -1;
+    for (const instruction of instructions) this.run(instruction);
+    return isTrue(this.stack[0]);
+  }
+
+  *matchesInSlices(attributes: string): Sliced<boolean> {
+    const { length } = attributes;
+    if (this.workOf(length) > MOST_WORK)
+      throw new Refusal(`ERR this FILTER names fields too often for attributes of ${length} bytes`);
+    const { names, instructions } = this.program;
+    const pace = new Pace();
     for (let i = 0; i < names.length; i++) {
-      const value = fieldOf(attributes, names[i]);
-      if (value === undefined) return false;
-      fields[i] = value;
+      if (!this.load(attributes, i)) return false;
+      if (pace.isDueAfter(length)) yield;
     }
-    let top = -1;
-    for (const { operator, field, value } of instructions) {
-      if (operator === undefined) stack[++top] = field < 0 ? value : fields[field];
-      else {
-        const right = stack[top];
-        top -= operator.operands - 1;
-        stack[top] = operator.apply(stack[top], right);
-      }
+    this.top = -1;
+    for (const instruction of instructions) {
+      this.run(instruction);
+      if (pace.isDueAfter(instruction.field < 0 ? INSTRUCTION_WORK : length, 0)) yield;
     }
-    return isTrue(stack[0]);
+    return isTrue(this.stack[0]);
+  }
+
+  /** Returns false if the attributes lack the field. */
+  private load(attributes: string, field: number): boolean {
+    const value = fieldOf(attributes, this.program.names[field]);
+    if (value !== undefined) this.fields[field] = value;
+    return value !== undefined;
+  }
+
+  private run({ operator, field, value }: Instruction): void {
+    const { stack } = this;
+    if (operator === undefined) stack[++this.top] = field < 0 ? value : this.fields[field];
+    else {
+      const right = stack[this.top];
+      this.top -= operator.operands - 1;
+      stack[this.top] = operator.apply(stack[this.top], right);
+    }
   }
 }
 

@@ -85,8 +85,9 @@ export class Search {
   private *byAttributes(filter: Filter): Sliced {
     const matches: string[] = [];
     for (const { name, payload } of this.set.elements.ascending(ATTRIBUTES, endOf(ATTRIBUTES))) {
-      if (filter.matches(payload)) matches.push(name.slice(1));
-      if (this.pace.isDueAfter(filter.workOf(payload))) yield;
+      if (filter.takesLong(payload) ? yield* filter.matchesInSlices(payload) : filter.matches(payload))
+        matches.push(name.slice(1));
+      if (this.pace.isDueAfter(filter.workOf(payload.length))) yield;
       if (matches.length === BATCH.most) yield* this.measure(matches.splice(0));
     }
     yield* this.measure(matches);
@@ -150,9 +151,10 @@ export class Search {
     const matches: string[] = [];
     for (const name of names) {
       const attributes = set.attributesOf(name);
-      if (filter.matches(attributes)) matches.push(name);
+      const isLong = attributes !== undefined && filter.takesLong(attributes);
+      if (isLong ? yield* filter.matchesInSlices(attributes) : filter.matches(attributes)) matches.push(name);
       else this.rejected++;
-      if (this.pace.isDueAfter(filter.workOf(attributes ?? ''))) yield;
+      if (this.pace.isDueAfter(filter.workOf(attributes?.length ?? 0))) yield;
     }
     yield* this.measure(matches);
   }
