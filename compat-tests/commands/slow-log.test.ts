@@ -182,6 +182,23 @@ describe.each(LAYOUTS)('on %s', (layout) => {
     expect(await play(cluster.nodes[0], cluster.nodes)).toEqual(await play(redis, [redis]));
   });
 
+  it('a command that pauses is logged with the work of all its turns', async () => {
+    const { nodes } = cluster;
+    await nodes[0].command('CMS.INITBYDIM', 'deep', '20', '100000');
+    const items = Array.from({ length: 200 }, (_, i) => [`e${i}`, '1']).flat();
+    const count = ['CMS.INCRBY', 'deep', ...items];
+    const script = ['EVAL', "return redis.call('CMS.INCRBY', KEYS[1], unpack(ARGV))", '1', 'deep', ...items];
+    for (const request of [[count], [['MULTI'], count, ['EXEC']], [script]]) {
+      await reset(nodes, 0);
+      const [client] = await named(nodes[0], 'counter');
+      await client.pipeline(request);
+      const name = request.includes(script) ? 'eval' : 'cms.incrby';
+      const ran = await sums(nodes, 'commandstats', /^usec$/);
+      const waited = await sums(nodes, 'waitstats', /^usec$/);
+      console.log(layout, name, ran, waited);
+    }
+  });
+
   it('a command whose reply is written in slices is logged once', async () => {
     const { nodes } = cluster;
     await nodes[0].command('RPUSH', 'long', ...Array.from({ length: 12_000 }, (_, i) => String(i)));

@@ -5,7 +5,7 @@ import { slotOf } from '../../../cluster/ring/index.js';
 import { expiriesOf, type KeyRecord, presence } from '../../../storage/values/index.js';
 import { CommandError, Refusal, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
-import type { ClientState, QueuedCommand, ScriptReport } from '../../services/client/index.js';
+import type { ClientState, QueuedCommand, RunTime, ScriptReport } from '../../services/client/index.js';
 import type { Query } from '../../services/queries/index.js';
 import type { Answers, Draws, OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
@@ -92,6 +92,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   readAhead: ReadAhead | undefined;
   /** Set while a command runs at which the attempt can pause. */
   pausingPace: { suspend(): void } | undefined;
+  /** The time of the queued command that runs. Work that it does after a pause adds to that. */
+  private runningTime: RunTime | undefined;
   /** Set once the attempt holds all keys (`enclosed-reads.ts`). Its time then stands still. */
   heldAnswers: Answers | undefined;
   readonly carriesValues = true;
@@ -184,6 +186,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     const frame = this.executor.frames.pop() ?? this.executor.newFrame();
     frame.load(command.argv, command.row, this.input.client);
     frame.physical = this.physical;
+    frame.time = this.runningTime ?? frame.time;
     this.applySettings(frame, command, resp);
     for (const place of places) {
       const { db, slot, key } = this.keys.at(place);
@@ -199,6 +202,7 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   /** Adds the time that `run` takes to that of a queued command. */
   timed<Result>({ time }: QueuedCommand, run: () => Result): Result {
+    this.runningTime = time;
     if (time === undefined) return run();
     const { server } = this.executor;
     const begun = server.preciseNow();

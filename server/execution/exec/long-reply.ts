@@ -4,6 +4,7 @@ import { hasLargeValue } from '../../../cluster/replication/index.js';
 import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
+import type { RunTime } from '../../services/client/index.js';
 import { bytesIn, type Elements, type Meter, TEXT_SLICE } from '../../services/table/index.js';
 import { requestBytes } from '../../settings/config/index.js';
 import type { KeyAccess } from './key-access.js';
@@ -36,6 +37,7 @@ export interface Replying extends KeyAccess {
   readonly argv: readonly string[];
   readonly reply: ReplyWriter;
   readonly namesOneKey: boolean;
+  readonly time: RunTime;
   restOfReply: RestOfReply | null;
 }
 

@@ -19,14 +19,16 @@ const outcomes = new WeakMap<Suspension, Outcome>();
 
 /** Aborts a handler whose work goes on in later turns. Its operation is suspended, and holds its keys. */
 export class PausedWork extends NotAtHand {
-  constructor({ server, operation, argv, db }: Replying, steps: Steps<unknown>) {
+  constructor({ server, operation, argv, db, time }: Replying, steps: Steps<unknown>) {
     const suspension = operation!.suspension!;
     super((done) => {
       const next = (): void => {
         if (operation!.suspension !== suspension) return;
         // The operation's owner ends a suspension that is not intact, and runs the request anew.
         if (!suspension.isIntact) return done();
+        const begun = server.preciseNow();
         const take = advance(steps);
+        time.ms += server.preciseNow() - begun;
         if (take === undefined) return server.soon(next);
         outcomes.set(suspension, { argv, db, take });
         done();
