@@ -3,13 +3,13 @@
 # A member of a cluster needs RINGKV_ANNOUNCE_HOST, the name or address by which the others reach it (compose.yaml shows one).
 #   docker run -p 6379:6379 -e RINGKV_REQUIREPASS=... -v ringkv-data:/data ringkv
 
-# Not slim: for ARM there is no built RocksDB, it is compiled here.
+# Not slim: RocksDB is compiled here.
 FROM node:24-bookworm AS build
 WORKDIR /app
 COPY package.json package-lock.json .npmrc ./
 COPY build/rocksdb.js build/
 COPY build/no-compiler build/no-compiler
-RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build:rocksdb -- --if-missing
+RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build:rocksdb
 COPY tsconfig.json ./
 COPY build build
 COPY server server

@@ -1,5 +1,6 @@
 // `npm run build:rocksdb`: compiles the package rocksdb as a release build. Every build, and so `npm ci`,
-// runs this file with `--if-missing`, which compiles only on a system for which there is no binary.
+// runs this file with `--if-missing`, which compiles only on a system for which there is no binary. `npm pack`
+// runs it with `--for-release`, which compiles on Linux, unless that is done already.
 //
 // It imports nothing of the project, so that an image keeps the result when the sources change. It obeys the
 // variables of node-gyp: CXX, CXXFLAGS, JOBS, MAKE, PYTHON, and npm_config_arch for another architecture.
@@ -8,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { familySync } from 'detect-libc';
+import { familySync, versionSync } from 'detect-libc';
 
 const { env, platform } = process;
 const arch = env.npm_config_arch || process.arch;
@@ -24,6 +25,8 @@ const UNUSED =
 /** Sources are compiled in groups, because most of the time of a single one goes into the shared headers. */
 const SOURCES_PER_GROUP = 16;
 const BYTES_PER_JOB = 1.5 * 2 ** 30;
+/** The functions of crc32c.cc that RocksDB calls only after the processor has said that it can run them. */
+const CRC_FUNCTIONS = /^(static )?(inline )?\w+ (Fast_CRC32|align_to_8|CombineCRC|crc32c_3way)\(/gm;
 
 /** Each tool, and the commands of which one must run. */
 const TOOLS = {
@@ -36,12 +39,15 @@ const textOf = (path) => (existsSync(path) ? readFileSync(path, 'utf8') : undefi
 
 function stamp() {
   const recipe = createHash('sha256').update(readFileSync(new URL(import.meta.url)));
-  return `${platform} ${arch} ${familySync()} ${recipe.digest('hex')}\n`;
+  return `${platform} ${arch} ${familySync()} ${versionSync()} ${recipe.digest('hex')}\n`;
 }
 
 function hasBinary() {
   const systems = readdirSync(join(PACKAGE, 'prebuilds')).map((name) => name.split(/[-+]/));
-  if (systems.some((system) => system[0] === platform && system.includes(arch))) return true;
+  return systems.some((system) => system[0] === platform && system.includes(arch)) || isCompiled();
+}
+
+function isCompiled() {
   // The copy in dist/ outlives `npm ci`.
   return [PACKAGE, 'dist/rocksdb'].some((folder) => textOf(join(folder, STAMP)) === stamp());
 }
@@ -59,7 +65,8 @@ function checkTools() {
   fail(`RocksDB cannot be compiled without ${names.join(' and ')}. Install the tools, and repeat the command.
   Debian, Ubuntu:        apt-get install g++ make python3
   Fedora, Amazon Linux:  dnf install gcc-c++ make python3
-  Alpine:                apk add g++ linux-headers make python3`);
+  Alpine:                apk add g++ linux-headers make python3
+On x64, "npm pack --ignore-scripts" needs none of them, and packs a slower RocksDB.`);
 }
 
 /** Leaves an unchanged file alone, so that an interrupted compilation goes on where it stopped. */
@@ -86,6 +93,12 @@ function groupSources(gyp) {
   return `${gyp.slice(0, start)}'sources': ${JSON.stringify(groups)}\n}]}\n`;
 }
 
+/** Flags such as `-msse4.2` would let the compiler use those instructions anywhere, which ends old processors. */
+function useCrcInstructions(source) {
+  const marked = source.replace(CRC_FUNCTIONS, '__attribute__((target("sse4.2,pclmul"))) $&');
+  return `#define HAVE_SSE42\n#define HAVE_PCLMUL\n${marked}`;
+}
+
 /** A container often sees many cores and has little memory. */
 function jobs() {
   const memory = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
@@ -97,6 +110,7 @@ function compile() {
   console.error('Compiling RocksDB. This takes about 10 minutes on one core, and longer on a small board.');
   // See VERIFY_CHECKSUMS_AT in storage/engine/copy-binaries.ts.
   edit('binding.cc', (text) => text.replace('verify_checksums = false', 'verify_checksums = true'));
+  edit('deps/rocksdb/rocksdb/util/crc32c.cc', arch === 'x64' ? useCrcInstructions : (source) => source);
   edit('deps/rocksdb/rocksdb.gyp', groupSources);
   const args = ['configure', 'build', '--release', '--loglevel=warn', `--arch=${arch}`, `--jobs=${jobs()}`];
   // Most installations of Node.js have the headers, which node-gyp would download.
@@ -114,7 +128,9 @@ function compile() {
   write(STAMP, stamp());
 }
 
-if (!process.argv.includes('--if-missing')) compile();
+if (process.argv.includes('--for-release')) {
+  if (platform === 'linux' && !isCompiled()) compile();
+} else if (!process.argv.includes('--if-missing')) compile();
 else if (!hasBinary()) {
   console.error(`The package rocksdb has no binary for ${platform} ${arch}.`);
   compile();

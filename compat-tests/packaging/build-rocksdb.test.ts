@@ -12,7 +12,7 @@ function project() {
   const { path, remove } = temporaryFolder();
   onTestFinished(remove);
   const rocksdb = join(path, 'node_modules/rocksdb');
-  const filter = (file: string): boolean => /(rocksdb|deps|binding\.cc|rocksdb\.gyp)(\.orig)?$/.test(file);
+  const filter = (file: string): boolean => /(rocksdb|deps|util|binding\.cc|crc32c\.cc|rocksdb\.gyp)(\.orig)?$/.test(file);
   cpSync('node_modules/rocksdb', rocksdb, { recursive: true, filter });
   mkdirSync(join(rocksdb, `prebuilds/${process.platform}-x64`), { recursive: true });
   const tool = (name: string, text = ''): void =>
@@ -32,6 +32,18 @@ it('compiles only on request where the package has a binary', () => {
   const { build } = project();
   expect(build('x64')).toMatchObject({ status: 0, stderr: '' });
   expect(build('x64', []).stderr).toContain('node-gyp');
+});
+
+it('npm pack compiles once, with CRC instructions only in the functions that need them', () => {
+  const { rocksdb, build } = project();
+  const [, , ...args] = JSON.parse(readFileSync('package.json', 'utf8')).scripts.prepack.split(' ');
+  const { stderr } = build('x64', args);
+  expect(stderr).toMatch(/node-gyp .*-DNDEBUG/);
+  expect(stderr).not.toMatch(/ -m\w/);
+  const source = readFileSync(join(rocksdb, 'deps/rocksdb/rocksdb/util/crc32c.cc'), 'utf8');
+  expect(source).toMatch(/^#define HAVE_SSE42\n#define HAVE_PCLMUL\n/);
+  expect(source.match(/target\("sse4.2,pclmul"\)/g)).toHaveLength(4);
+  expect(build('x64', args)).toMatchObject({ status: 0, stderr: '' });
 });
 
 it('elsewhere announces and compiles a release build that verifies checksums', () => {

@@ -36,7 +36,9 @@ const packedFiles = (): string[] =>
   );
 
 beforeAll(() => {
-  execFileSync('npm', ['pack', '--silent', '--pack-destination', app.path], { stdio: 'pipe' });
+  execFileSync('npm', ['run', 'prepare'], { stdio: 'pipe' });
+  // The other script compiles RocksDB, which takes minutes.
+  execFileSync('npm', ['pack', '--ignore-scripts', '--pack-destination', app.path], { stdio: 'pipe' });
   run('tar', '-xzf', readdirSync(app.path)[0]);
   mkdirSync(modules);
   renameSync(join(app.path, 'package'), installed);

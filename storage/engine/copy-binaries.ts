@@ -4,10 +4,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { BESIDE_PROGRAM, COMPILED, IN_PROJECT } from './rocksdb-binding.js';
-
-/** Tells `build/rocksdb.js` that the compiled binary is up to date. */
-const STAMP = join(dirname(COMPILED), 'stamp');
+import { BESIDE_PROGRAM, COMPILED, IN_PROJECT, STAMP } from './rocksdb-binding.js';
 
 /** The licence files that must be distributed with the binaries. */
 const LICENCES = [

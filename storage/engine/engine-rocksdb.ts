@@ -7,7 +7,7 @@ import { type DroppedLog, droppedLog, forgetEvents } from './recovery/dropped-lo
 import { type Call, CLOSED } from './rocks-calls.js';
 import { ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js';
 import { type Replied, rocksThread } from './rocks-thread.js';
-import { loadRocksdb } from './rocksdb-binding.js';
+import { loadRocksdb, ROCKSDB_BUILD } from './rocksdb-binding.js';
 import { syncFolder } from './sync-folder.js';
 import { folderBytes, hasRoomToOpen, isCheapToOpen, roomBytes } from './tables/disk-room.js';
 import { figuresIn } from './tables/figures.js';
@@ -216,7 +216,7 @@ export class RocksEngine implements StorageEngine {
   }
 
   stats(): EngineStats {
-    const details: Record<string, string | number> = {};
+    const details: Record<string, string | number> = { build: ROCKSDB_BUILD };
     if (this.isOpen && this.held === null && this.down === null) {
       const [levels, times, ...numbers] = this.properties(['levelstats', 'dbstats', ...PROPERTIES]);
       for (const [i, name] of PROPERTIES.entries()) details[name] = Number(numbers[i]);

@@ -1,8 +1,19 @@
 import { constants } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { flagsForPrebuilt } from './rocksdb-binding.js';
+import { flagsForPrebuilt, runsOn } from './rocksdb-binding.js';
 
 const { RTLD_LAZY, RTLD_DEEPBIND } = constants.dlopen;
+
+it.each([
+  ['linux x64 glibc 2.36', true],
+  ['linux x64 glibc 2.100', true],
+  ['linux x64 glibc 2.4', false],
+  ['linux x64 musl 2.36', false],
+  ['linux arm64 glibc 2.36', false],
+  ['darwin x64 null null', false],
+])('a binary that was compiled with glibc 2.36 is chosen on %s: %s', (system, isChosen) => {
+  expect(runsOn('linux x64 glibc 2.36 0123abcd\n', system)).toBe(isChosen);
+});
 
 describe.runIf(RTLD_DEEPBIND)('the binary of the package', () => {
   const flags = (node: string, env: NodeJS.ProcessEnv = {}) =>

@@ -1,8 +1,8 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
-import { familySync, MUSL } from 'detect-libc';
+import { familySync, MUSL, versionSync } from 'detect-libc';
 
 /**
  * The functions of npm `rocksdb`'s native binding that RingKV calls. Bypassing the package's JavaScript
@@ -50,9 +50,30 @@ export const BESIDE_PROGRAM = join(root, 'dist/rocksdb');
  * The path of the binary that `npm run build:rocksdb` compiles, relative to `IN_PROJECT` or `BESIDE_PROGRAM`.
  */
 export const COMPILED = 'build/Release/leveldown.node';
+/** Says for which system `build/rocksdb.js` has compiled that binary. */
+export const STAMP = 'build/Release/stamp';
 
 const COMPILE =
-  'with a C++ compiler, make and python3, run "npm run build:rocksdb" in the project (and "npm pack" for a package that has it)';
+  'with a C++ compiler, make and python3, run "npm run build:rocksdb" or "npm pack" in a clone on this system';
+
+/** A package may be installed on another system than the one that packed it, or on an older one. */
+export function runsOn(stamp: string, system: string): boolean {
+  const [built, here] = [stamp, system].map((text) => text.split(' ', 4));
+  const isOlder = here[3].localeCompare(built[3], 'en', { numeric: true }) < 0;
+  return built.slice(0, 3).every((word, i) => word === here[i]) && !isOlder;
+}
+
+/** The folder with a compiled binary for this system, if there is one. */
+const compiledIn = [IN_PROJECT, BESIDE_PROGRAM].find(
+  (folder) =>
+    existsSync(join(folder, STAMP)) &&
+    runsOn(
+      readFileSync(join(folder, STAMP), 'utf8'),
+      `${process.platform} ${process.arch} ${familySync()} ${versionSync()}`,
+    ),
+);
+/** The published binary has RocksDB's assertions, and computes checksums in software. */
+export const ROCKSDB_BUILD = compiledIn === undefined ? 'published' : 'release';
 
 /**
  * Loads the native binding, or throws an error that says how to build one. The main thread must load it
@@ -60,9 +81,8 @@ const COMPILE =
  * still run its code.
  */
 export function loadRocksdb(): { readonly rocks: RocksBinding; readonly binary: string } {
-  const compiled = [IN_PROJECT, BESIDE_PROGRAM].map((folder) => join(folder, COMPILED)).find(existsSync);
-  const isCompiled = compiled !== undefined;
-  const binary = compiled ?? prebuiltIn(join(BESIDE_PROGRAM, 'prebuilds'));
+  const isCompiled = compiledIn !== undefined;
+  const binary = isCompiled ? join(compiledIn, COMPILED) : prebuiltIn(join(BESIDE_PROGRAM, 'prebuilds'));
   const flags = isCompiled ? constants.dlopen.RTLD_LAZY : flagsForPrebuilt(process);
   const { dlopen } = process;
   process.dlopen = (module: object, path: string) => dlopen(module, path, flags);
