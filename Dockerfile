@@ -4,7 +4,7 @@
 #   docker run -p 6379:6379 -e RINGKV_REQUIREPASS=... -v ringkv-data:/data ringkv
 
 # Not slim: RocksDB is compiled here.
-FROM node:24-bookworm AS build
+FROM node:26-bookworm AS build
 WORKDIR /app
 COPY package.json package-lock.json .npmrc ./
 COPY build/rocksdb.js build/
@@ -17,7 +17,7 @@ COPY cluster cluster
 COPY storage storage
 RUN npm run prepare && npm prune --omit=dev --no-audit --no-fund
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # For the probes and scripts that call redis-cli.
 RUN apt-get update && apt-get install -y --no-install-recommends redis-tools && rm -rf /var/lib/apt/lists/*
 # Without the MALLOC variables, glibc keeps the freed buffers of long values: see docs/deploying.md.

@@ -64,7 +64,7 @@ const common = {
 const units = {
   ...common,
   // Most of a single test's run goes into translating what it imports: that is kept, by the files' content.
-  experimental: { fsModuleCache: !IS_BUILT },
+  fsModuleCache: !IS_BUILT,
   setupFiles: ['compat-tests/suites/fixed-seed.ts'],
 };
 const simulated = {
@@ -79,7 +79,6 @@ const simulated = {
 const withServers = {
   ...common,
   globalSetup: ['compat-tests/suites/bundle.ts'],
-  setupFiles: ['compat-tests/suites/server-node.ts'],
 };
 
 const entries = scheduled();

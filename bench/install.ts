@@ -6,10 +6,9 @@ import { RespConnection } from '../compat-tests/harness/connection.js';
 import { freePorts } from '../compat-tests/harness/ports.js';
 import { TestProcess } from '../compat-tests/harness/process.js';
 
-// `npm run bench -- install`: installs the package as users do, from a tarball and from git, with each
-// Node.js that is supported, and runs a node. Takes the last commit for git. `micromamba` brings the versions
-// of Node.js; -- 22 tries that one alone.
-const VERSIONS = process.argv.length > 2 ? process.argv.slice(2) : ['20', '22', '24'];
+// `npm run bench -- install`: installs the package as users do, from a tarball and from git, and runs a
+// node. Takes the last commit for git. `micromamba` brings Node.js 26, or the versions that are named.
+const VERSIONS = process.argv.length > 2 ? process.argv.slice(2) : ['26'];
 
 const folder = mkdtempSync(join(tmpdir(), 'ringkv-install-'));
 try {

@@ -94,7 +94,7 @@ class Fight {
    */
   private async produce(producer: number): Promise<void> {
     const caller = this.caller();
-    for (let next = 0; this.acknowledged.size < this.jobs; ) {
+    for (let next = 0; this.acknowledged.size < this.jobs;) {
       await caller.connected();
       if (this.acknowledged.size - this.givenOut.size > BACKLOG) await pause(AGAIN_MS * 4);
       const jobs = Array.from({ length: AT_ONCE }, () => `${producer}.${next++}`);

@@ -16,7 +16,7 @@ export class RespClient {
     socket.setNoDelay(true);
     const answer = (reply: Reply): void => this.waiting.shift()?.resolve(reply);
     const parser = new RedisParser({ returnReply: answer, returnError: answer });
-    socket.on('data', (bytes) => parser.execute(bytes));
+    socket.on('data', (bytes: Buffer) => parser.execute(bytes));
     let why = 'the connection was closed';
     socket.on('error', (error: NodeJS.ErrnoException) => {
       why = error.code ?? error.message;

@@ -65,8 +65,7 @@ async function soak(minutes: number, spinnerCount: number): Promise<void> {
 async function lap(workload: Workload, nodes: readonly RingNode[]): Promise<void> {
   if (options['restart-leader']) await workload.through(async () => restart(await leaderOf(nodes)));
   // Clients do not rest while they pass the nodes.
-  for (const began = performance.now(); performance.now() - began < LAP_MS; )
-    await workload.passesEveryNode();
+  for (const began = performance.now(); performance.now() - began < LAP_MS;) await workload.passesEveryNode();
   await workload.check();
   if (nodes.some((node) => !node.process.running)) throw new Error('a node has ended');
 }

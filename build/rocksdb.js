@@ -17,7 +17,7 @@ const PACKAGE = 'node_modules/rocksdb';
 /** Lies beside a compiled binary, and says for which system and by which version of this file it was made. */
 const STAMP = 'build/Release/stamp';
 
-/** Those of RocksDB's own release build. GCC 13 needs `cstdint`, and Node.js 24 would choose C++20. */
+/** Those of RocksDB's own release build. GCC 13 needs `cstdint`, and Node.js would choose C++20. */
 const FLAGS = '-O2 -DNDEBUG -std=gnu++17 -include cstdint -w';
 /** The sources that the binding does not call. Some of the test helpers need the debug checks. */
 const UNUSED =

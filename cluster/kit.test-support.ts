@@ -132,7 +132,7 @@ export class Frames {
 export function messagesIn(frame: FrameWriter, peer: number): Sent[] {
   const bytes = Buffer.from(frame.take());
   const all: Sent[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 4 + bytes.readUInt32BE(at);
     all.push({ peer, type: bytes[at + 4], body: bytes.subarray(at + 5, end) });
     at = end;

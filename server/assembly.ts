@@ -369,19 +369,13 @@ export class ServerAssembly {
     const { engine, health, folder } = opened.database;
     this.disk.start();
     const compactor = compactorOf(cluster, engine, this.disk.space, opened.log);
-    const { settings, log } = opened;
+    const { settings } = opened;
     const rest = new Rest({
       store: cluster.store,
       rowBytes: () => (settings.isDefault('cache-size') ? rowCacheBytes(settings.values) : 0),
       copiedBytes: () => cluster.pace.copiedBytes,
       heapBytes: () => getHeapStatistics().total_heap_size,
-      collect: () =>
-        void shrinkHeap().catch((error) =>
-          log.warn(
-            { err: error },
-            'could not return unused memory to the system while idle; the node works normally',
-          ),
-        ),
+      collect: shrinkHeap,
       setGrowth: (percent) => setHeapGrowth(heapGrowthWithin(memoryLimitOf(settings.values)) ?? percent),
       later: (run) => void setImmediate(run),
     });

@@ -1,6 +1,3 @@
-/** Node.js has `execve` from 22.15 on. */
-type Replaceable = NodeJS.Process & { execve?(file: string, args: string[], env: object): never };
-
 /**
  * Ends this process at once. `process.exit` cannot do that, because it waits for every thread that is inside
  * RocksDB or a system call.
@@ -12,7 +9,7 @@ type Replaceable = NodeJS.Process & { execve?(file: string, args: string[], env:
 export function killProcess(): never {
   try {
     if (process.pid !== 1) process.kill(process.pid, 'SIGKILL');
-    else (process as Replaceable).execve?.('/bin/sh', ['sh', '-c', 'exit 1'], {});
+    else process.execve?.('/bin/sh', ['sh', '-c', 'exit 1'], {});
   } finally {
     process.abort();
   }

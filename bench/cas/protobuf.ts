@@ -16,7 +16,7 @@ export function numberField(field: number, value: number): Buffer {
 /** The last value of a field in a message: bytes, or a number; undefined when it is not there. */
 export function fieldOf(message: Buffer, field: number): Buffer | number | undefined {
   let found: Buffer | number | undefined;
-  for (let at = 0; at < message.length; ) {
+  for (let at = 0; at < message.length;) {
     const [tag, afterTag] = readVarint(message, at);
     const [value, afterValue] = readVarint(message, afterTag);
     const wire = tag & ((1 << WIRE_BITS) - 1);

@@ -84,7 +84,7 @@ export class Load {
     const { ledger } = this;
     await inBatches(ledger.size, ports, async (connection, numbers) => {
       // A busy machine may fail some: nothing is measured yet.
-      for (let left = numbers; left.length > 0; ) {
+      for (let left = numbers; left.length > 0;) {
         const replies = await connection.pipeline(left.map((n) => ['SET', ledger.keyOf(n), ledger.write(n)]));
         left.forEach((n, i) => void ledger.wrote(n, replies[i] === '+OK\r\n'));
         left = left.filter((n) => ledger.known(n) === 0);

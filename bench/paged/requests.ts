@@ -102,7 +102,7 @@ function send(port: number, pipeline: Buffer): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
     let tail = '';
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const [error] = (chunk.includes('-') && /-[A-Z].*/.exec(chunk.toString('latin1'))) || [];
       tail = (tail + chunk.subarray(-END.length).toString('latin1')).slice(-END.length);
       if (error === undefined && tail !== END) return;

@@ -54,7 +54,7 @@ async function load(server: Server): Promise<void> {
   const client = await server.connect();
   for (const [db, keys] of [options.keys, options.small].entries()) {
     await client.command('SELECT', `${db}`);
-    for (let i = 0; i < keys; ) {
+    for (let i = 0; i < keys;) {
       const pairs: string[] = [];
       for (const end = Math.min(keys, i + AT_ONCE); i < end; i++)
         pairs.push(`checkpoint:t${Math.floor(i / THREAD_KEYS)}::${i}`, 'x'.repeat(100));

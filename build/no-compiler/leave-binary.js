@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 // Stands in for node-gyp-build, the install script of the package rocksdb, and does nothing.
 //
-// On Node.js 22 and later the real script takes the prebuilt binary for broken, although it works when loaded as in
+// The real script takes the prebuilt binary for broken, although it works when loaded as in
 // storage/engine/rocksdb-binding.ts. The script then compiles for ten minutes, or fails without a compiler.
-// npm 10 cannot turn off the script of one package: it ignores `allowScripts`, and `ignore-scripts` also turns off
+// An older npm cannot turn off the script of one package: it ignores `allowScripts`, and `ignore-scripts` also turns off
 // this project's `prepare`, which builds the package.
 //
 // On a system without a prebuilt binary, this project's `prepare` compiles one: see build/rocksdb.js.

@@ -377,7 +377,7 @@ export class WaitQueues implements BlockedOnKeys {
     this.isFlushing = true;
     for (const place of this.untold.splice(0)) this.host.call(place, place.queue.slot);
     // A woken client may be served at once, and its `BLMOVE` may bring an element for the next one.
-    for (let before = Infinity; this.changedQueues.size > 0 && this.size < before; ) {
+    for (let before = Infinity; this.changedQueues.size > 0 && this.size < before;) {
       before = this.size;
       const queues = [...this.changedQueues];
       this.changedQueues.clear();

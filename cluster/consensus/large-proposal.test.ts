@@ -23,7 +23,7 @@ beforeEach(() => {
 
 /** Whether this node has begun to lead by then. */
 function leadsAfter(ms: number): boolean {
-  for (const end = bench.elapsed + ms; bench.elapsed < end; ) {
+  for (const end = bench.elapsed + ms; bench.elapsed < end;) {
     bench.elapsed += 50;
     bench.registers.tick(0, bench.elapsed);
     bench.settle();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { COUNTER, type KeyRecord, makeRecord, STRING, TOMBSTONE } from '../../storage/values/record.js';
 import { WriterTable, writerId } from '../../storage/values/writers.js';
@@ -56,8 +56,8 @@ const one = (key = '{t}a', hlc = 5): Proposal => ({
 });
 
 describe('a proposal', () => {
-  it('is unchanged by encoding and decoding', () => {
-    fc.assert(
+  it('is unchanged by encoding and decoding', async () => {
+    await fc.assert(
       fc.property(proposal, (made) => {
         expect(decode(encodeProposal(made, writers))).toEqual(made);
       }),
@@ -101,8 +101,8 @@ describe('two proposals', () => {
 });
 
 describe('bytes that are no proposal', () => {
-  it('are refused when anything was cut off', () => {
-    fc.assert(
+  it('are refused when anything was cut off', async () => {
+    await fc.assert(
       fc.property(proposal, fc.nat(), (made, at) => {
         const encoded = encodeProposal(made, writers);
         expect(decode(encoded.subarray(0, at % encoded.length))).toBeUndefined();
@@ -140,8 +140,8 @@ describe('bytes that are no proposal', () => {
       expect(decode(encodeProposal({ ...one(), keys: [wrong] }, writers))).toBeUndefined();
   });
 
-  it('never throw, and never give what was not written, whatever byte is wrong', () => {
-    fc.assert(
+  it('never throw, and never give what was not written, whatever byte is wrong', async () => {
+    await fc.assert(
       fc.property(proposal, fc.nat(), fc.integer({ min: 1, max: 255 }), (made, at, flip) => {
         const encoded = encodeProposal(made, writers);
         encoded[at % encoded.length] ^= flip;
@@ -157,8 +157,8 @@ describe('bytes that are no proposal', () => {
     );
   });
 
-  it('never throw when they are rubbish', () => {
-    fc.assert(
+  it('never throw when they are rubbish', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (rubbish) => {
         expect(decode(Buffer.from(rubbish))).toBeUndefined();
       }),

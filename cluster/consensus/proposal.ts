@@ -257,7 +257,7 @@ export type Rebuild = (
  */
 export function changedKeys(bytes: Buffer): KeyName[] {
   const found: KeyName[] = [];
-  for (let at = COUNT_BYTES; at + KEY_HEAD_BYTES <= bytes.length; ) {
+  for (let at = COUNT_BYTES; at + KEY_HEAD_BYTES <= bytes.length;) {
     const keyEnd = at + 5 + bytes.readUInt32BE(at + 1);
     const head = keyEnd + WRITER_BYTES + 12;
     if (head > bytes.length) break;

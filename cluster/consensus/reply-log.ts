@@ -144,7 +144,7 @@ export class ReplyLog {
    * those ran again, they would see the writes of `last`.
    */
   keep(last: number): void {
-    for (let number = last; ; ) {
+    for (let number = last; ;) {
       const note = this.noteOf(number);
       if (note?.answer === undefined || note.isKept) return;
       note.isKept = true;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { UNUSED_TICKS } from '../../storage/records/names/name-cache.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
@@ -182,7 +182,7 @@ const STEP = fc.record({
 });
 
 describe('a scan of the list of names', () => {
-  it('finds what a walk of the rows finds, within its share of the cache', () => {
+  it('finds what a walk of the rows finds, within its share of the cache', async () => {
     const steps = fc.noBias(fc.array(STEP, { maxLength: 80, size: 'max' }));
     const property = fc.property(fc.boolean(), steps, (isNew, all) => {
       const walks = new Walks(KEYS, isNew);
@@ -214,7 +214,7 @@ describe('a scan of the list of names', () => {
       const blocks = [0, 1].flatMap((db) => store.names.use(db).blocks);
       expect(store.names.bytes).toBe(blocks.reduce((sum, { bytes }) => sum + bytes, 0));
     });
-    fc.assert(property, { numRuns: 50, endOnFailure: true });
+    await fc.assert(property, { numRuns: 50, endOnFailure: true });
   });
 
   it.each([false, true])('reads no rows after the first walk, or if all are cached (%s)', (isCached) => {

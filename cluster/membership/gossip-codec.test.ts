@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readerOf } from '../kit.test-support.js';
 import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
@@ -71,8 +71,8 @@ describe('a gossip message', () => {
     expect(read).toEqual({ kind: 'ack2', states: [] });
   });
 
-  it('of random bytes is rejected or harmless', () => {
-    fc.assert(
+  it('of random bytes is rejected or harmless', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...GOSSIP_MESSAGES), fc.uint8Array({ maxLength: 200 }), (type, noise) => {
         decode(Buffer.concat([Buffer.from([type]), noise]));
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { GossipTable, type MemberState } from './gossip-table.js';
 
@@ -67,8 +67,8 @@ describe('the gossip state of a member', () => {
     expect(table.state(0).generation).toBe(NOW);
   });
 
-  it('is the same, whatever the order in which it is learnt and however often', () => {
-    fc.assert(
+  it('is the same, whatever the order in which it is learnt and however often', async () => {
+    await fc.assert(
       fc.property(fc.array(anyState, { maxLength: 12 }), fc.integer(), (states, salt) => {
         const table = tableOf(0);
         const other = tableOf(0);

@@ -41,7 +41,7 @@ function sent(from: Membership): Greeting {
 
 /** Everybody tells everybody until nothing changes any more. */
 function meet(...all: Membership[]): void {
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     changed = false;
     for (const to of all) for (const from of all) if (to !== from && to.met(sent(from))) changed = true;
   }

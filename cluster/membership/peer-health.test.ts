@@ -20,7 +20,7 @@ class Bench {
     const begin = this.now;
     const before = this.isSlow;
     let changed: number | undefined;
-    for (const end = begin + ms; this.now < end; ) {
+    for (const end = begin + ms; this.now < end;) {
       this.now += TICK_MS;
       this.health.tick(new Map(waits), this.now);
       if (this.isSlow !== before) changed ??= this.now - begin;

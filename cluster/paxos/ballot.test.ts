@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readerOf } from '../kit.test-support.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
@@ -31,8 +31,8 @@ function written(one: Ballot): Buffer {
 const read = (bytes: Buffer): Ballot | undefined => readBallot(readerOf(bytes));
 
 describe('ballots', () => {
-  it('have one order, in which two are equal only when they are the same', () => {
-    fc.assert(
+  it('have one order, in which two are equal only when they are the same', async () => {
+    await fc.assert(
       fc.property(ballot, ballot, ballot, (a, b, c) => {
         expect(Math.sign(compareBallots(a, b)) + Math.sign(compareBallots(b, a))).toBe(0);
         expect(compareBallots(a, b) === 0).toBe(a.round === b.round && a.proposer === b.proposer);
@@ -49,16 +49,16 @@ describe('ballots', () => {
     expect(compareBallots({ ...low, round: 3 }, high)).toBeGreaterThan(0);
   });
 
-  it('are all higher than the empty ballot', () => {
-    fc.assert(
+  it('are all higher than the empty ballot', async () => {
+    await fc.assert(
       fc.property(ballot, (one) => {
         expect(compareBallots(NO_BALLOT, one)).toBeLessThan(0);
       }),
     );
   });
 
-  it('are followed by one of the same proposer, above all others of their round', () => {
-    fc.assert(
+  it('are followed by one of the same proposer, above all others of their round', async () => {
+    await fc.assert(
       fc.property(ballot, ballot, (one, other) => {
         const next = nextBallot(one);
         expect(next.proposer).toBe(one.proposer);
@@ -85,8 +85,8 @@ describe('the name of a proposer', () => {
 });
 
 describe('a ballot in a message', () => {
-  it('is read as it was written', () => {
-    fc.assert(
+  it('is read as it was written', async () => {
+    await fc.assert(
       fc.property(ballot, (one) => {
         expect(read(written(one))).toEqual(one);
       }),

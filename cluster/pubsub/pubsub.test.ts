@@ -85,7 +85,7 @@ class PubSubWorld {
   }
 
   pass(ms: number): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += TICK_MS;
       for (const node of this.nodes) node.tick(this.now, this.now);
       this.turn();

@@ -54,7 +54,7 @@ export class Dropping {
 
   /** Queues slots for dropping. They must be in ascending order. */
   add(slots: readonly number[]): void {
-    for (let at = 0; at < slots.length; ) {
+    for (let at = 0; at < slots.length;) {
       const count = neighbours(slots.slice(at), this.world.rowsIn);
       const together = slots.slice(at, at + count);
       this.worker.add((done) => {

@@ -55,7 +55,7 @@ class Bench {
   }
 
   pass(ms: number): void {
-    for (const end = this.elapsed + ms; this.elapsed < end; ) {
+    for (const end = this.elapsed + ms; this.elapsed < end;) {
       this.elapsed += 50;
       this.driver.tick(0, this.elapsed);
     }

@@ -54,7 +54,7 @@ class Bench {
   }
 
   pass(ms: number): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += 50;
       this.proposals.tick(this.now);
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AckCount } from './ack-count.js';
 
@@ -30,9 +30,9 @@ it('counts each replica once, by its first answer, whatever it sends twice', () 
   expect(acks.complete).toBe(false);
 });
 
-it('decides once: further answers never change won into lost or back', () => {
+it('decides once: further answers never change won into lost or back', async () => {
   const answers = fc.array(fc.tuple(fc.nat(4), fc.boolean()), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(answers, fc.integer({ min: 1, max: 5 }), (script, needed) => {
       const acks = new AckCount(5);
       const first = new Map<number, boolean>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { buildRing, type RingMember } from './ring.js';
 import { RingReplicas } from './ring-replicas.js';
@@ -23,8 +23,8 @@ function counts(members: readonly RingMember[], places: number): number[] {
   return held;
 }
 
-it('members that are added one at a time have the slots that the ring gives them, with racks and weights', () => {
-  fc.assert(
+it('members that are added one at a time have the slots that the ring gives them, with racks and weights', async () => {
+  await fc.assert(
     fc.property(cluster, fc.integer({ min: 1, max: 5 }), (all, replicas) => {
       const copies = new RingReplicas({ replicas, vnodes: VNODES });
       for (const member of all) {
@@ -37,8 +37,8 @@ it('members that are added one at a time have the slots that the ring gives them
   );
 });
 
-it('the predicted slots of a newcomer are those that it gets', () => {
-  fc.assert(
+it('the predicted slots of a newcomer are those that it gets', async () => {
+  await fc.assert(
     fc.property(cluster, ([newcomer, ...others]) => {
       const copies = new RingReplicas({ replicas: 3, vnodes: VNODES });
       for (const member of others) copies.add(member);

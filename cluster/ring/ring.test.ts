@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SLOTS } from '../../storage/records/key-layout.js';
 import { buildRing, LISTED, type Ring, type RingMember } from './ring.js';
@@ -45,10 +45,10 @@ describe('preference lists', () => {
     expect(preference.every((list) => list[0] === 4 || list[1] === 4)).toBe(true);
   });
 
-  it('are the same whatever the order in which a node knows the members', () => {
+  it('are the same whatever the order in which a node knows the members', async () => {
     const known = members(9, 3);
     const expected = byName(buildRing(known, VNODES), known);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(known, { minLength: known.length }), (shuffled) => {
         expect(byName(buildRing(shuffled, VNODES), shuffled)).toEqual(expected);
       }),
@@ -120,8 +120,8 @@ describe('a single change of the members', () => {
     return [...found.values()];
   }
 
-  it('by a join or leave swaps at most one replica of each slot', () => {
-    fc.assert(
+  it('by a join or leave swaps at most one replica of each slot', async () => {
+    await fc.assert(
       fc.property(cluster, replicas, (all, n) => {
         const [newcomer, ...others] = all;
         const out = others.length < n ? 0 : 1;
@@ -138,8 +138,8 @@ describe('a single change of the members', () => {
     );
   });
 
-  it('by a new weight swaps that member for at most one other', () => {
-    fc.assert(
+  it('by a new weight swaps that member for at most one other', async () => {
+    await fc.assert(
       fc.property(cluster, replicas, ([first, ...others], n) => {
         const [light, heavy] = [0.5, 3].map((weight) => [{ ...first, weight }, ...others]);
         for (const change of changes(light, heavy, n)) {
@@ -151,8 +151,8 @@ describe('a single change of the members', () => {
     );
   });
 
-  it('by a new rack swaps at most one replica of each slot', () => {
-    fc.assert(
+  it('by a new rack swaps at most one replica of each slot', async () => {
+    await fc.assert(
       fc.property(cluster, replicas, rack, ([first, ...others], n, newRack) => {
         for (const change of changes([first, ...others], [{ ...first, rack: newRack }, ...others], n)) {
           expect(change.in.length).toBeLessThanOrEqual(1);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { membersOf } from '../kit.test-support.js';
 import { parseRing, ringOf, ringText } from './ring-json.js';
@@ -50,14 +50,14 @@ it('a replacement takes exactly the shards of the member that it replaces', () =
   expect(deal(members.with(2, { ...members[2], name: 'new' }), 3, 16, { members, table })).toEqual(table);
 });
 
-it('any change leaves each shard its replicas in as many racks as possible, and needs no second deal', () => {
+it('any change leaves each shard its replicas in as many racks as possible, and needs no second deal', async () => {
   const one = fc.tuple(fc.nat(14), fc.constantFrom('', 'a', 'b', 'c'), fc.constantFrom(0.5, 1, 1, 3));
   const side = fc.tuple(
     fc.uniqueArray(one, { minLength: 1, selector: ([i]) => i }).map((all) => all.map((it) => member(...it))),
     fc.integer({ min: 1, max: 5 }),
     fc.constantFrom(2, 8, 32),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(side, side, (old, [members, replicas, count]) => {
       const table = deal(members, replicas, count, { members: old[0], table: deal(...old) });
       for (const row of table) {

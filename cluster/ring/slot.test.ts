@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../compat-tests/harness/ports.js';
 import { type RawConnection, RedisOracle } from '../../server/protocol/resp/redis-oracle.test-support.js';
@@ -78,9 +78,9 @@ describe('against redis-server', { tags: ['redis'] }, () => {
       fc.constantFrom('{', '}'),
       fc.nat(255).map((code) => String.fromCharCode(code)),
     );
-    const keys = fc.sample(
+    const keys = await fc.sample(
       fc.array(byte, { maxLength: 40, size: 'max' }).map((bytes) => bytes.join('')),
-      5000,
+      { numRuns: 5000 },
     );
     const command = (key: string) => `*3\r\n$7\r\nCLUSTER\r\n$7\r\nKEYSLOT\r\n$${key.length}\r\n${key}\r\n`;
     const slots = (await connection.ask(keys.map(command).join(''))).split('\r\n').slice(0, -1);

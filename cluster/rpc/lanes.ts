@@ -109,7 +109,7 @@ export class Lane {
   move(): void {
     if (this.isMoving) return;
     this.isMoving = true;
-    for (let next = this.laneEntries[this.underWay]; !this.isBroken && next?.goOn; ) {
+    for (let next = this.laneEntries[this.underWay]; !this.isBroken && next?.goOn;) {
       const { goOn } = next;
       next.goOn = null;
       goOn();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FrameReader } from '../rpc/frame-reader.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
@@ -59,8 +59,8 @@ function feedCut(splitter: MessageSplitter, stream: Buffer, cuts: number[]): str
 }
 
 describe('FrameWriter, MessageSplitter, FrameReader', () => {
-  it('what was written is read, however the stream is cut', () => {
-    fc.assert(
+  it('what was written is read, however the stream is cut', async () => {
+    await fc.assert(
       fc.property(messages, fc.array(fc.nat(), { maxLength: 20 }), (sent, cuts) => {
         const writer = new FrameWriter(1000);
         for (const one of sent) write(writer, one);
@@ -126,8 +126,8 @@ describe('FrameWriter, MessageSplitter, FrameReader', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(20 * 1024 * 1024);
   });
 
-  it('any noise, cut anyhow, yields messages inside it or an error, never a throw', () => {
-    fc.assert(
+  it('any noise, cut anyhow, yields messages inside it or an error, never a throw', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), fc.array(fc.nat(), { maxLength: 8 }), (noise, cuts) => {
         let body = 0;
         const splitter = new MessageSplitter(300, (buffer, start, end) => {
@@ -153,9 +153,9 @@ describe('FrameWriter, MessageSplitter, FrameReader', () => {
 });
 
 describe('FrameReader', () => {
-  it('never reads beyond the message: what is not there is 0 or empty, and not ok', () => {
+  it('never reads beyond the message: what is not there is 0 or empty, and not ok', async () => {
     const reads = ['u8', 'u16', 'u32', 'f64', 'latin1', 'bytes'] as const;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 40 }),
         fc.array(fc.constantFrom(...reads), { maxLength: 12 }),

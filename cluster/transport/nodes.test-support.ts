@@ -136,7 +136,7 @@ export class Stranger {
 
   constructor(port: number) {
     this.socket = dialTcp(port, '127.0.0.1');
-    this.socket.on('data', (chunk) => {
+    this.socket.on('data', (chunk: Buffer) => {
       this.received = Buffer.concat([this.received, chunk]);
     });
     this.socket.on('error', () => {});
@@ -158,7 +158,7 @@ export class Cable {
       [far, near],
     ] as const) {
       this.sockets.add(from);
-      from.on('data', (chunk) => this.cut || to.write(chunk));
+      from.on('data', (chunk: Buffer) => this.cut || to.write(chunk));
       from.on('error', () => {});
       from.on('close', () => this.cut || to.destroy());
     }

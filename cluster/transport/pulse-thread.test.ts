@@ -26,7 +26,7 @@ it.runIf(process.env['IS_BUILT'])('a long task counts as a stop only if it handl
   const isStop = (work: () => void): boolean => {
     thread.tick();
     const before = thread.stoppedMs();
-    for (const end = performance.now() + 3 * HANG_MS; performance.now() < end; ) work();
+    for (const end = performance.now() + 3 * HANG_MS; performance.now() < end;) work();
     return thread.stoppedMs() > before;
   };
   await expect.poll(() => isStop(() => {})).toBe(true);

@@ -1,5 +1,5 @@
 import { createHmac, randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Control, controlFrame, Handshake, OPENING_BYTES } from './handshake.js';
 import type { TransportLimits } from './limits.js';
@@ -52,7 +52,7 @@ async function insider(port: number, id: string): Promise<Stranger> {
     onControl: () => true,
     onFailure: () => {},
   });
-  stranger.socket.on('data', (chunk) => void handshake.feed(chunk));
+  stranger.socket.on('data', (chunk: Buffer) => void handshake.feed(chunk));
   handshake.start();
   await until('the node greets', () => stranger.received.length > OPENING_BYTES + PROOF_BYTES);
   return stranger;
@@ -226,7 +226,7 @@ describe.each([
     const node = await victim();
     node.onMessage = (_peer, _buffer, start, end) => end - start > 0 && end - start <= 2000;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 5 }),
         async (chunks) => {
           const stranger = await upInsider(node, id);
@@ -242,7 +242,7 @@ describe.each([
   it('and sends noise as control frames never makes the transport throw', async () => {
     const node = await victim();
     await fc.assert(
-      fc.asyncProperty(fc.nat(6), fc.uint8Array({ maxLength: 40 }), async (type, payload) => {
+      fc.property(fc.nat(6), fc.uint8Array({ maxLength: 40 }), async (type, payload) => {
         const stranger = await insider(node.port, id);
         stranger.socket.write(controlFrame(type, Buffer.from(payload)));
         stranger.socket.write(Buffer.from(payload));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/values/record.js';
 import { WriterTable, writerId } from '../../storage/values/writers.js';
@@ -72,7 +72,7 @@ describe('a context that a client gives back', () => {
     expect(admitContext(young, null, clock(), NOW, false)).toEqual(young);
   });
 
-  it('is limited on a single node to the dots that its record knows', () => {
+  it('is limited on a single node to the dots that its record knows', async () => {
     const context = fc.subarray([A, B, C]).chain((some) =>
       fc
         .array(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), {
@@ -81,7 +81,7 @@ describe('a context that a client gives back', () => {
         })
         .map((hlcs) => some.flatMap((writer, i) => [writer, hlcs[i]])),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(context, context, (seen, own) => {
         const hlc = clock();
         const admitted = admitContext(seen, of(...own), hlc, NOW, true)!;

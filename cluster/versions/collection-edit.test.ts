@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { afterCollecting } from '../../storage/values/collectable.js';
 import { decodeCollection } from '../../storage/values/collections/collection.js';
@@ -152,8 +152,8 @@ class Twin {
 }
 
 describe('a hash changed on several replicas', () => {
-  it('keeps each field unless a replica that had seen it removed it', () => {
-    fc.assert(
+  it('keeps each field unless a replica that had seen it removed it', async () => {
+    await fc.assert(
       fc.property(steps, (all) => {
         const real = new Replicas();
         const twin = new Twin();
@@ -212,8 +212,8 @@ describe('a list', () => {
     return Math.max(...Object.keys(replicas.shown(0)).map(({ length }) => length));
   };
 
-  it('keeps inserted elements in their places', () => {
-    const places = fc.sample(fc.nat(), { numRuns: 300, seed: 1 });
+  it('keeps inserted elements in their places', async () => {
+    const places = await fc.sample(fc.nat(), { numRuns: 300, seed: 1 });
     inserted((length) => places.pop()! % (length + 1));
   });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inChunks } from '../../storage/records/large-records.js';
 import { swept } from '../../storage/values/collections/collection-merge.js';
@@ -301,7 +301,7 @@ describe.each(KINDS)('after $first, in any order of merges', ({ first, keeps, ot
     return replicas;
   }
 
-  it('the expiry is that of the last command that set one', () => {
+  it('the expiry is that of the last command that set one', async () => {
     const property = fc.property(stepsOf([...keeps, 'PERSIST', 'EXPIREAT 300', 'EXPIREAT 900']), (steps) => {
       const replicas = played(steps);
       replicas.heal();
@@ -309,10 +309,10 @@ describe.each(KINDS)('after $first, in any order of merges', ({ first, keeps, ot
       const expected = (set.at(-1) ?? 'EXPIREAT 500').split(' ').at(1);
       expect(replicas.shown().split(' until ').at(1)).toBe(expected);
     });
-    fc.assert(property, { numRuns: 60, seed: 1 });
+    await fc.assert(property, { numRuns: 60, seed: 1 });
   });
 
-  it('merging is commutative, associative and idempotent, and all replicas end up showing the same', () => {
+  it('merging is commutative, associative and idempotent, and all replicas end up showing the same', async () => {
     const lines = [...keeps, ...others, 'DEL', 'PERSIST', 'EXPIREAT 40', 'EXPIREAT 90', 'WAIT 30', 'sweep'];
     const property = fc.property(stepsOf(lines), (steps) => {
       const replicas = played(steps);
@@ -335,7 +335,7 @@ describe.each(KINDS)('after $first, in any order of merges', ({ first, keeps, ot
       replicas.heal();
       expect(new Set(replicas.records.map((record) => replicas.shown(record))).size).toBe(1);
     });
-    fc.assert(property, { numRuns: 100, seed: 1 });
+    await fc.assert(property, { numRuns: 100, seed: 1 });
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HybridClock, hlcFromMs, hlcToMs } from './hlc.js';
 
@@ -9,9 +9,9 @@ const clock = (last = 0) => new HybridClock(last, () => DRIFT);
 const times = fc.integer({ min: NOW - 10_000, max: NOW + 10_000 });
 
 describe('next', () => {
-  it('rises with every reading, whatever the physical clock does and others have sent', () => {
+  it('rises with every reading, whatever the physical clock does and others have sent', async () => {
     const step = fc.record({ now: times, floor: times.map(hlcFromMs), observe: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const hlc = clock();
         for (const { now, floor, observe } of steps) {
@@ -68,8 +68,8 @@ describe('observe', () => {
 });
 
 describe('a reading', () => {
-  it('says its millisecond, whatever its counter', () => {
-    fc.assert(
+  it('says its millisecond, whatever its counter', async () => {
+    await fc.assert(
       fc.property(times, fc.nat(4095), (ms, count) => {
         expect(hlcToMs(hlcFromMs(ms) + count)).toBe(ms);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { type KeyRecord, NEVER_WRITTEN, STRING, TOMBSTONE, visible } from '../../storage/values/record.js';
@@ -187,8 +187,8 @@ function expected({ deeds }: Moment, shown = '0'): string | undefined {
 const FAR_MS = 0;
 
 describe('a key that is only incremented', () => {
-  it('shows on each replica every increment it has received, once', () => {
-    fc.assert(
+  it('shows on each replica every increment it has received, once', async () => {
+    await fc.assert(
       fc.property(histories(keep(FAR_MS)), (script) => {
         const play = new Play(script);
         for (const moment of play.moments) {
@@ -207,8 +207,8 @@ describe('a key that one replica remembers, and others have forgotten or never k
     ['set', { kind: 'set', value: 100, ...on }],
     ['deleted', { kind: 'delete', ...on }],
     ['expired', { kind: 'set', value: 0, forMs: 5, ...on }],
-  ])('%s before: shows every increment that was received, once', (_, before) => {
-    fc.assert(
+  ])('%s before: shows every increment that was received, once', async (_, before) => {
+    await fc.assert(
       fc.property(histories(keep(FAR_MS)), (script) => {
         const play = new Play([before, { kind: 'wait', ms: 10 }, ...script]);
         for (const moment of play.moments) {
@@ -222,8 +222,8 @@ describe('a key that one replica remembers, and others have forgotten or never k
 });
 
 describe('a key that is incremented, set and deleted', () => {
-  it('shows the newest SET that is known, and every increment counted from it, once', () => {
-    fc.assert(
+  it('shows the newest SET that is known, and every increment counted from it, once', async () => {
+    await fc.assert(
       fc.property(histories(set, gone, keep(FAR_MS)), (script) => {
         const play = new Play(tellingAmounts(script));
         for (const moment of play.moments) {
@@ -235,8 +235,8 @@ describe('a key that is incremented, set and deleted', () => {
     );
   });
 
-  it('merges to the same in whatever order, and tells its records apart by their dots', () => {
-    fc.assert(
+  it('merges to the same in whatever order, and tells its records apart by their dots', async () => {
+    await fc.assert(
       fc.property(histories(set, gone, wait, keep(40)), fc.nat(), fc.nat(), fc.nat(), (script, x, y, z) => {
         const { moments, writers, now } = new Play(script);
         if (moments.length === 0) return;
@@ -264,8 +264,8 @@ describe('a key that is incremented and expires', () => {
     ),
   });
 
-  it('is the same to readers and writers, swept or not', () => {
-    fc.assert(
+  it('is the same to readers and writers, swept or not', async () => {
+    await fc.assert(
       fc.property(histories(set, gone, wait, keep(40)), (script) => {
         const { moments, writers, now } = new Play(script);
         const writer = writers.index(writerId('f'.repeat(32), 0));

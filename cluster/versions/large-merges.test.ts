@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { liveBytes } from '../../storage/indexes/live-bytes.js';
 import { Recounter } from '../../storage/indexes/recount.js';
@@ -157,9 +157,9 @@ describe('with tiny pages', () => {
   let restore = (): void => {};
   afterAll(() => restore());
 
-  it('large versions merge, are stored, sent and flushed just like small ones', () => {
+  it('large versions merge, are stored, sent and flushed just like small ones', async () => {
     restore = useTinyPages();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 3, maxLength: 12 }), fc.nat(12), (steps, flushedAt) => {
         const bench = new Bench();
         const { writers } = bench;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Collection } from '../../storage/values/collections/collection.js';
 import { LargeVersion } from '../../storage/values/collections/collection-version.js';
@@ -39,8 +39,8 @@ const edit = fc
   .record({ i: fc.nat(FIELDS + 20), to: fc.constantFrom('2', null, { add: 5 }) })
   .map(({ i, to }): Edit => ({ name: `field ${i}`, to }));
 
-it('a large hash merges after a partition just like a small one', () => {
-  fc.assert(
+it('a large hash merges after a partition just like a small one', async () => {
+  await fc.assert(
     fc.property(fc.array(edit, { maxLength: 9 }), fc.array(edit, { maxLength: 9 }), (ours, theirs) => {
       const [a, b] = [ours, theirs].map((edits, i) =>
         edits.reduce((record, one) => changed(record, sides[i], [one]), changed(before, sides[i], [])),

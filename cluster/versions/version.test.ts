@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type KeyRecord, makeRecord, STRING, TOMBSTONE } from '../../storage/values/record.js';
 import { WriterTable, writerId } from '../../storage/values/writers.js';
@@ -198,8 +198,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 function always(
   promise: (history: History, a: number, b: number, c: number) => void,
   options: { runs: number } = { runs: 500 },
-): void {
-  fc.assert(
+): Promise<void> {
+  return fc.assert(
     fc.property(steps, fc.nat(), fc.nat(), fc.nat(), (script, a, b, c) => {
       const history = play(script);
       const n = history.moments.length;
@@ -212,24 +212,24 @@ function always(
 const issued = ({ moments }: History) => new Set(moments.flatMap(({ twin }) => [...twin.seen]));
 
 describe('a record, compared with a model of seen and live dots,', () => {
-  it('holds and has seen the same dots, whatever was written, received or lost before', () => {
-    always((history) => {
+  it('holds and has seen the same dots, whatever was written, received or lost before', async () => {
+    await always((history) => {
       const dots = issued(history);
       for (const { record, twin } of history.moments)
         expect(twinOf(record, dots, history.writers)).toEqual(twin);
     });
   });
 
-  it('merges to the same dots, for any two records that ever were', () => {
-    always((history, a, b) => {
+  it('merges to the same dots, for any two records that ever were', async () => {
+    await always((history, a, b) => {
       const { moments, writers } = history;
       const merged = merge(moments[a].record, moments[b].record, writers);
       expect(twinOf(merged, issued(history), writers)).toEqual(mergeTwins(moments[a].twin, moments[b].twin));
     });
   });
 
-  it('keeps the newest version first, and the context in the order of the writers, on every way to it', () => {
-    always(({ moments, writers }) => {
+  it('keeps the newest version first, and the context in the order of the writers, on every way to it', async () => {
+    await always(({ moments, writers }) => {
       for (const { siblings, context } of moments.map(({ record }) => record)) {
         for (let i = 1; i < siblings.length; i++) {
           const [x, y] = [siblings[i - 1], siblings[i]];
@@ -243,15 +243,15 @@ describe('a record, compared with a model of seen and live dots,', () => {
 });
 
 describe('the dots of a record', () => {
-  it('tell whether merging another record into it changes anything', () => {
-    always(({ moments, writers }, a, b) => {
+  it('tell whether merging another record into it changes anything', async () => {
+    await always(({ moments, writers }, a, b) => {
       const [x, y] = [moments[a].record, moments[b].record];
       expect(hasAllOf(x, y)).toBe(sameRecord(merge(x, y, writers), x));
     });
   });
 
-  it('come through a message as they were', () => {
-    always(({ moments, writers }, a) => {
+  it('come through a message as they were', async () => {
+    await always(({ moments, writers }, a) => {
       const { record } = moments[a];
       const out = new FrameWriter(1 << 20);
       out.begin();
@@ -270,8 +270,8 @@ describe('the dots of a record', () => {
 });
 
 describe('merge', () => {
-  it('is idempotent', () => {
-    always(({ moments, writers }, a) => {
+  it('is idempotent', async () => {
+    await always(({ moments, writers }, a) => {
       const { record } = moments[a];
       const copy = makeRecord(
         [...record.context],
@@ -282,22 +282,22 @@ describe('merge', () => {
     });
   });
 
-  it('is commutative', () => {
-    always(({ moments, writers }, a, b) => {
+  it('is commutative', async () => {
+    await always(({ moments, writers }, a, b) => {
       const [x, y] = [moments[a].record, moments[b].record];
       expect(merge(x, y, writers)).toEqual(merge(y, x, writers));
     });
   });
 
-  it('is associative', () => {
-    always(({ moments, writers }, a, b, c) => {
+  it('is associative', async () => {
+    await always(({ moments, writers }, a, b, c) => {
       const [x, y, z] = [moments[a].record, moments[b].record, moments[c].record];
       expect(merge(merge(x, y, writers), z, writers)).toEqual(merge(x, merge(y, z, writers), writers));
     });
   });
 
-  it('brings replicas that have received all from each other to the same record, in whatever order', () => {
-    fc.assert(
+  it('brings replicas that have received all from each other to the same record, in whatever order', async () => {
+    await fc.assert(
       fc.property(
         steps.chain((script) => {
           const order = fc.shuffledSubarray(
@@ -319,8 +319,8 @@ describe('merge', () => {
 });
 
 describe('a write', () => {
-  it('supersedes what it saw and nothing else', () => {
-    always((history, a, b) => {
+  it('supersedes what it saw and nothing else', async () => {
+    await always((history, a, b) => {
       const { moments, writers } = history;
       const [own, other] = [moments[a], moments[b]];
       const writer = writers.index(writerId('f'.repeat(32), 0));
@@ -335,8 +335,8 @@ describe('a write', () => {
     });
   });
 
-  it('with a context supersedes exactly the versions that were read, on any replica', () => {
-    always((history, a, b, c) => {
+  it('with a context supersedes exactly the versions that were read, on any replica', async () => {
+    await always((history, a, b, c) => {
       const { moments, writers } = history;
       const [own, read, other] = [moments[a], moments[b], moments[c]];
       const writer = writers.index(writerId('f'.repeat(32), 0));
@@ -354,8 +354,8 @@ describe('a write', () => {
     });
   });
 
-  it('with an empty context supersedes nothing', () => {
-    always(({ moments, writers }, a) => {
+  it('with an empty context supersedes nothing', async () => {
+    await always(({ moments, writers }, a) => {
       const { record } = moments[a];
       const writer = writers.index(writerId('f'.repeat(32), 0));
       const written = supersedeCovered(record, [], writer, highestHlc(record) + 1, STRING, 'x', 0, writers);
@@ -373,8 +373,8 @@ describe('a write', () => {
 });
 
 describe('digests', () => {
-  it('are equal exactly when the records are', () => {
-    always(({ moments, writers }) => {
+  it('are equal exactly when the records are', async () => {
+    await always(({ moments, writers }) => {
       const names = new Map<string, string>();
       for (const { record, twin } of moments) {
         const digest = `${digestA(record, writers)} ${digestB(record, writers)}`;
@@ -386,8 +386,8 @@ describe('digests', () => {
     });
   });
 
-  it('do not depend on how a node numbers the writers', () => {
-    always(({ moments, writers }) => {
+  it('do not depend on how a node numbers the writers', async () => {
+    await always(({ moments, writers }) => {
       const others = new WriterTable();
       const last = moments.reduce(
         (m, { record }) => Math.max(m, ...record.context.filter((_, i) => i % 2 === 0)),
@@ -418,8 +418,8 @@ describe('digests', () => {
 });
 
 describe('sameRecord and contextDominates', () => {
-  it('agree with the model', () => {
-    always(({ moments, writers }, a, b) => {
+  it('agree with the model', async () => {
+    await always(({ moments, writers }, a, b) => {
       const [x, y] = [moments[a], moments[b]];
       const subset = (p: ReadonlySet<string>, q: ReadonlySet<string>) => [...p].every((one) => q.has(one));
       const equal = (p: ReadonlySet<string>, q: ReadonlySet<string>) => subset(p, q) && subset(q, p);

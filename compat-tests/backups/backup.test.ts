@@ -194,7 +194,7 @@ describe('ringkv backup', () => {
       const far = connect(node.port, '127.0.0.1');
       let passed = 0;
       near.pipe(far);
-      far.on('data', (chunk) => {
+      far.on('data', (chunk: Buffer) => {
         const changed = change(chunk, passed);
         passed += chunk.length;
         if (changed === 'cut') near.destroy();
@@ -309,7 +309,7 @@ describe('SYNC', () => {
     const chunks: Buffer[] = [];
     await new Promise((resolve) =>
       socket
-        .on('data', (chunk) => chunks.push(chunk))
+        .on('data', (chunk: Buffer) => chunks.push(chunk))
         .on('close', resolve)
         .resume(),
     );

@@ -1,6 +1,6 @@
 // @module-tag redis
 import { setTimeout as pause } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseReply } from '../differential/reply-tree.js';
 import type { RespConnection } from '../harness/connection.js';
@@ -38,7 +38,7 @@ const INTEGERS = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(Strin
 it('DUMP and RESTORE exchange any value with Redis', async () => {
   const small = fc.integer({ min: -70_000, max: 70_000 }).map(String);
   await fc.assert(
-    fc.asyncProperty(fc.oneof(REPETITIVE, BYTES, INTEGERS, small), async (value) => {
+    fc.property(fc.oneof(REPETITIVE, BYTES, INTEGERS, small), async (value) => {
       expect(await moved(ours, theirs, value)).toBe(value);
       expect(await moved(theirs, ours, value)).toBe(value);
     }),
@@ -72,7 +72,7 @@ it.each<[string, fc.Arbitrary<string[]>, string[]]>([
         .sort()
         .join();
     await fc.assert(
-      fc.asyncProperty(fc.array(part, { minLength: 1, maxLength: 200 }), async (parts) => {
+      fc.property(fc.array(part, { minLength: 1, maxLength: 200 }), async (parts) => {
         for (const [from, to] of [
           [ours, theirs],
           [theirs, ours],

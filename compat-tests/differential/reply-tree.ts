@@ -19,7 +19,7 @@ export function parseReply(bytes: string): Reply {
     return { type, text: bytes.slice(body, body + Number(line)), elements: [] };
   if (!WITH_ELEMENTS.includes(type) || line.startsWith('-')) return { type, text: line, elements: [] };
   const elements: Reply[] = [];
-  for (let at = body; at < bytes.length; ) {
+  for (let at = body; at < bytes.length;) {
     const end = replyEnd(bytes, at);
     elements.push(parseReply(bytes.slice(at, end)));
     at = end;

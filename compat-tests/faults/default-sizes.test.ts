@@ -21,7 +21,7 @@ const OK = '+OK\r\n';
 
 const isAnswer = (reply: string): boolean => fateOf(reply) === 'done';
 
-describe.sequential.each([1, 3, 5])('%i nodes with default settings lose nothing', (size) => {
+describe.each([1, 3, 5])('%i nodes with default settings lose nothing', (size) => {
   const hasShards = size > 3;
   const notes = temporaryFolder();
   let disk: UnsyncedBytes | undefined;

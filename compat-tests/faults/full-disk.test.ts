@@ -39,7 +39,7 @@ afterAll(async () => {
 function valueFor(i: number): string {
   // Does not compress, or the disk would never be full.
   let text = `${i}:`;
-  for (let x = i + 1; text.length < 8000; ) {
+  for (let x = i + 1; text.length < 8000;) {
     x = (Math.imul(x, 1103515245) + 12345) >>> 0;
     text += String.fromCharCode(x >>> 24);
   }

@@ -80,7 +80,7 @@ function withCluster(
   procedures: () => void,
   options?: Options,
 ): void {
-  describe.sequential(title, () => {
+  describe(title, () => {
     beforeAll(async () => {
       machines = new Machines('of the guide');
       await start();

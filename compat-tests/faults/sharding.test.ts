@@ -24,7 +24,7 @@ const port = (): string => String(cluster.nodes[0].port);
 const ringkv = (...args: string[]): ReturnType<typeof run> =>
   run(process.execPath, MAIN, ...args, '--port', port());
 
-describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
+describe('an unsharded cluster', { timeout: 120_000 }, () => {
   it('tells cluster clients of one range for each node, the same on all of them', async () => {
     for (const node of cluster.nodes) {
       const { elements } = parseReply(await node.command('CLUSTER', 'SLOTS'));

@@ -200,7 +200,7 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-describe.sequential('three unsharded nodes are one Redis for the clients of all nodes', {
+describe('three unsharded nodes are one Redis for the clients of all nodes', {
   timeout: 180_000,
 }, () => {
   it('while all is well', async () => {

@@ -113,7 +113,7 @@ export async function writeWithEveryOption(server: RedisServer): Promise<Trial[]
     if (!(String(docs['group']) in FILLS)) continue;
     for (const option of new Set(['', ...tokensOf(docs)])) {
       const enough = succeeded.length + TRIES_PER_OPTION;
-      for (const last = number + 100 * TRIES_PER_OPTION; succeeded.length < enough; ) {
+      for (const last = number + 100 * TRIES_PER_OPTION; succeeded.length < enough;) {
         const trial = trialOf(name, docs, option, ++number);
         const reply = (await link.pipeline([...trial.fills, trial.argv])).at(-1)!;
         if (!reply.startsWith('-')) succeeded.push(trial);

@@ -117,7 +117,7 @@ it(
     let cutsCopies = false;
     const dial = (port: number) => {
       const socket = connect(port, '127.0.0.1');
-      return socket.on('data', (bytes) => {
+      return socket.on('data', (bytes: Buffer) => {
         const at = bytes.indexOf('unseen');
         if (!cutsCopies || at === -1) return;
         // The rest of the file and its closing delimiter never arrive.

@@ -42,7 +42,7 @@ export function itemAt(bytes: string, at: number): Item {
 
 /** Where the reply that begins at `at` ends in `bytes`; -1 when it is not all there yet. */
 export function replyEnd(bytes: string, at: number): number {
-  for (let missing = 1; missing > 0; ) {
+  for (let missing = 1; missing > 0;) {
     const { end, elements } = itemAt(bytes, at);
     if (end > bytes.length) return -1;
     missing += elements - 1;

@@ -44,7 +44,9 @@ function copy(from: number, to: number, filter = 'cat'): Promise<{ code: number;
   const line = `${process.execPath} ${MAIN} export --port ${from} | ${filter} | redis-cli -p ${to} --pipe`;
   const { RINGKV_REQUIREPASS: _, REDISCLI_AUTH: __, ...env } = process.env;
   return new Promise((done) => {
-    exec(line, { env }, (error, stdout, stderr) => done({ code: error?.code ?? 0, said: stdout + stderr }));
+    exec(line, { env }, (error, stdout, stderr) =>
+      done({ code: Number(error?.code ?? 0), said: stdout + stderr }),
+    );
   });
 }
 
@@ -178,7 +180,7 @@ describe('encodings', () => {
     const proxy = createServer((client) => {
       const source = connect(server, '127.0.0.1');
       client.on('error', () => {}).pipe(source);
-      source.on('data', (bytes) => {
+      source.on('data', (bytes: Buffer) => {
         let text = bytes.latin1Slice();
         for (const start of starts) text = text.replaceAll(start, () => start.replace(/\n./s, '\n\x63'));
         client.write(text, 'latin1');

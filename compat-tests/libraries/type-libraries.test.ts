@@ -174,8 +174,8 @@ describe.each(CLIENTS)("node-redis's %s with RESP%d", (kind, protocol) => {
     expect(await client.vEmb('films', 'drama')).toEqual([expect.closeTo(3, 1), expect.closeTo(4, 1)]);
     expect(await client.vEmbRaw('films', 'drama')).toMatchObject({ quantization: 'int8', l2Norm: 5 });
     expect(await client.vInfo('films')).toMatchObject({ 'quant-type': 'int8', 'vector-dim': 2, size: 3 });
-    expect((await client.vLinks('films', 'drama')).at(-1)).toContain('comedy');
-    expect((await client.vLinksWithScores('films', 'drama')).at(-1)).toMatchObject({
+    expect((await client.vLinks('films', 'drama'))!.at(-1)).toContain('comedy');
+    expect((await client.vLinksWithScores('films', 'drama'))!.at(-1)).toMatchObject({
       comedy: expect.closeTo(0.98),
     });
     expect(await client.vRange('films', '[d', '+')).toEqual(['drama', 'western']);

@@ -11,7 +11,7 @@ it.runIf(process.platform === 'linux')(
     const system = await ringkv(1, { 'memory-limit': '384mb' });
     onTestFinished(system.stop);
     await measure(system, { test: 'set', keys: 2e9, bytes: 1000, pipeline: 16, requests: 400_000 });
-    // With room to spare: left alone, the young generation of Node.js 24 takes the node to about the limit.
+    // With room to spare: left alone, V8's young generation takes the node to about the limit.
     expect(residentMB(system.pids[0], 'VmHWM')).toBeLessThan(330);
   },
   120_000,

@@ -28,7 +28,7 @@ it.each([['BGSAVE'], ['DUMP', 'set']])('%s books the graph while it is built', a
   let most = 0;
   let isAnswered = false;
   void reply.then(() => (isAnswered = true));
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const wasAnswered = isAnswered;
     const info = await admin.command('INFO');
     most = Math.max(most, Number(/ledger_encoding_bytes:(\d+)/.exec(info)![1]));

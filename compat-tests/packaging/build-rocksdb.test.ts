@@ -12,7 +12,8 @@ function project() {
   const { path, remove } = temporaryFolder();
   onTestFinished(remove);
   const rocksdb = join(path, 'node_modules/rocksdb');
-  const filter = (file: string): boolean => /(rocksdb|deps|util|binding\.cc|crc32c\.cc|rocksdb\.gyp)(\.orig)?$/.test(file);
+  const filter = (file: string): boolean =>
+    /(rocksdb|deps|util|binding\.cc|crc32c\.cc|rocksdb\.gyp)(\.orig)?$/.test(file);
   cpSync('node_modules/rocksdb', rocksdb, { recursive: true, filter });
   mkdirSync(join(rocksdb, `prebuilds/${process.platform}-x64`), { recursive: true });
   const tool = (name: string, text = ''): void =>

@@ -158,7 +158,7 @@ describe('what is broken on purpose is found (a checker that cannot fail checks 
  */
 function emptyShipments(frame: Buffer): Buffer {
   const kept: Buffer[] = [];
-  for (let at = 0; at < frame.length; ) {
+  for (let at = 0; at < frame.length;) {
     const end = at + LENGTH_BYTES + frame.readUInt32BE(at);
     const message = frame.subarray(at, end);
     const type = message[LENGTH_BYTES];

@@ -6,13 +6,13 @@ import { build } from 'rolldown';
 import { DIST_MAIN, temporaryFolder } from '../harness/servers.js';
 
 /**
- * Node.js 22 and later can keep what they have compiled. They write it when a process ends, but most nodes
- * are killed. What the program starts itself runs from `dist/`, with neither this cache nor the snapshot.
+ * Node.js can keep what it has compiled. It writes that when a process ends, but most nodes are killed.
+ * What the program starts itself runs from `dist/`, with neither this cache nor the snapshot.
  */
 const ENTRY = `
 import module from 'node:module';
-module.enableCompileCache?.(import.meta.dirname + '/compiled');
-setTimeout(() => module.flushCompileCache?.(), 1000).unref();
+module.enableCompileCache(import.meta.dirname + '/compiled');
+setTimeout(() => module.flushCompileCache(), 1000).unref();
 process.execArgv = process.execArgv.filter((flag) => !flag.startsWith('--snapshot-blob='));
 await import('./program.mjs');
 `;
@@ -53,8 +53,8 @@ function withOwnUrl(code: string, path: string): string {
  * compile them at each start without a snapshot.
  */
 function snapshotIn(folder: string): string {
-  const node = process.env['SERVER_NODE'] ?? process.execPath;
-  const run = (...args: string[]): string => execFileSync(node, args, { encoding: 'utf8' }).trim();
+  const run = (...args: string[]): string =>
+    execFileSync(process.execPath, args, { encoding: 'utf8' }).trim();
   if (run('--print', 'String(process.config.variables.node_use_node_code_cache)') !== 'false') return '';
   const [script, snapshot] = [`${folder}/empty.cjs`, `${folder}/snapshot.blob`];
   writeFileSync(script, '');

@@ -1,15 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached } from '../harness/files/cache.js';
 
-const SHIPPED_NODE = [...readFileSync('Dockerfile', 'utf8').matchAll(/^FROM node:(\d+)/gm)].at(-1)![1];
-
 /** Programs of conda-forge, by the variable that tells the tests where they are. */
 const PROGRAMS: Readonly<Record<string, readonly [from: string, program: string]>> = {
-  // Servers and the simulator run on the Node.js that the image ships, and one test on the newest.
-  SERVER_NODE: [`nodejs=${SHIPPED_NODE}`, 'node'],
-  NEWEST_NODE: ['nodejs', 'node'],
   NEWEST_REDIS: ['redis-server=8.8', 'redis-server'],
   VALKEY: ['valkey-server', 'valkey-server'],
   HELM: ['kubernetes-helm', 'helm'],

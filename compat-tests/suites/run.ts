@@ -55,14 +55,10 @@ async function passes(projects: readonly string[]): Promise<boolean> {
   return code === 0;
 }
 
-/**
- * On the servers' Node.js, whose code it runs. Prints its output once `others` are done, so that the two do
- * not mix.
- */
+/** Prints its output once `others` are done, so that the two do not mix. */
 async function simulatorPasses(projects: readonly string[], others: Promise<unknown>): Promise<boolean> {
   const env = { ...process.env, SIMULATE_WHEN_IDLE: 'yes' };
-  const node = process.env['SERVER_NODE'] ?? process.execPath;
-  const child = spawn(node, vitest(projects), { env });
+  const child = spawn(process.execPath, vitest(projects), { env });
   const output: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => output.push(bytes));
   const [[code]] = await Promise.all([once(child, 'close'), others]);

@@ -18,8 +18,6 @@ const PROTOCOL =
  * can import. The first matching entry applies.
  */
 const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
-  // A closed port is the only way to free a buffer in Node.js 20.
-  [/^storage\/values\/free-memory\.ts$/, /^node:worker_threads$/],
   // Code for values must not depend on the disk.
   [/^storage\/values\/bytes\/native-crc\.ts$/, /^(@node-rs\/crc32|node:module)$/],
   [/^storage\/values\//, /^(storage\/values\/|murmurhash$|node:(zlib|buffer)$)/],

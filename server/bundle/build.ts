@@ -71,7 +71,7 @@ function sourceLinesOf({ code, map }: OutputChunk): SourceLines {
     ) as SourceMapping;
     return generatedLine === line ? ([numbers.get(originalSource)!, originalLine + 1] as const) : null;
   });
-  return { sources: map.sources.map((source) => source.replace('../../', '')), lines };
+  return { sources: map.sources.map((source) => source!.replace('../../', '')), lines };
 }
 
 /** Each file is renamed into place, because a node may be starting. */

@@ -59,7 +59,7 @@ it('the machine code for records survives a shrunk heap that holds no record', (
     const before = states();
     await new Promise((resolve) => setTimeout(resolve));
     const alive = setInterval(() => {}, 10);
-    await shrinkHeap();
+    shrinkHeap();
     clearInterval(alive);
     process.stdout.write(states().map((state, i) => (state === before[i] ? 'kept' : 'lost')).join());`;
   const flags = ['--allow-natives-syntax', '--input-type=module', '-e', text];

@@ -3,8 +3,8 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 /**
- * The size at which V8's young generation (both semi-spaces) stops growing. It equals the limit of Node.js
- * 20; Node.js 24 allows several times more on a large machine. Raising it to 64 MB saves no CPU.
+ * The size at which V8's young generation (both semi-spaces) stops growing. V8 alone allows several times
+ * more on a large machine. Raising it to 64 MB saves no CPU.
  */
 const YOUNG_BYTES = 32 << 20;
 
@@ -40,18 +40,10 @@ export function keepHeapSmall(growthPercent: number): void {
 
 /**
  * Collects all garbage, compacts the heap and returns its free pages to the operating system. After an
- * ordinary collection Node.js 24 keeps those pages, which may be hundreds of megabytes.
- *
- * Node.js 20 can compact only through the inspector, in a later turn. Without an inspector this rejects.
+ * ordinary collection V8 keeps those pages, which may be hundreds of megabytes.
  */
-export async function shrinkHeap(): Promise<void> {
-  if (Number.parseInt(process.versions.node, 10) >= 22)
-    return exposedGc()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-  exposedGc()();
-  const session = new (await import('node:inspector/promises')).Session();
-  session.connect();
-  await session.post('HeapProfiler.collectGarbage');
-  setImmediate(() => session.disconnect());
+export function shrinkHeap(): void {
+  exposedGc()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 
 /** Garbage is collected by force only while the process uses more than this share of its memory limit. */
@@ -118,7 +110,7 @@ export class Garbage {
 }
 
 function collectNow(shrinks: boolean): void {
-  if (shrinks) shrinkHeap().catch(() => {});
+  if (shrinks) shrinkHeap();
   else exposedGc()();
 }
 

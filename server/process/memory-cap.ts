@@ -11,7 +11,7 @@ const TIGHT_BYTES = 2 ** 31;
 /** Prevents an endless loop, because glibc removes its variables if the program has capabilities. */
 const RESTARTED = '_RINGKV_RESTARTED';
 
-/** The part of `process` that a restart uses. Node.js has `execve` from 22.15 on. */
+/** The part of `process` that a restart uses. Windows has no `execve`. */
 export interface Program {
   readonly execPath: string;
   readonly execArgv: readonly string[];

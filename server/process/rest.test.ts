@@ -94,7 +94,7 @@ it('a heap shrinks though some objects on each of its pages are left', async () 
   const kept = objects.filter(({ i }) => i % 20 === 0);
   const before = size();
   objects.length = 0;
-  await shrinkHeap();
+  shrinkHeap();
   expect(before - size()).toBeGreaterThan(100e6);
   expect(kept).toHaveLength(100_000);
 });

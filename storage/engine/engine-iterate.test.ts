@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { StorageEngine } from './engine.js';
 import {
@@ -98,7 +98,7 @@ describe.each([
     for (const key of keys) await write(engine, [[key, value]]);
     const iterator = engine.iterate({ from: bytes('k'), to: bytes('l') });
     const found: string[] = [];
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const { entries, finished } = await step(iterator, 2000);
       expect(entries.length).toBeLessThanOrEqual(2);
       if (!finished) expect(entries.length).toBeGreaterThan(0);
@@ -146,7 +146,7 @@ describe.each([
       maxLength: 30,
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(ops, { maxLength: 4 }), key, key, async (batches, from, to) => {
+      fc.property(fc.array(ops, { maxLength: 4 }), key, key, async (batches, from, to) => {
         const rows = await all(engine, '\0', '\xff\xff\xff\xff\xff', { keysOnly: true });
         await write(
           engine,

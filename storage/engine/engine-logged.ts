@@ -393,7 +393,7 @@ export class LoggedEngine implements StorageEngine {
 
   /** Adds frames to the batch up to about `REPLAY_BYTES`. Returns true if no frames are left. */
   private fill(batch: WriteBatch, frames: Frames): boolean {
-    for (let bytes = 0; bytes < REPLAY_BYTES; ) {
+    for (let bytes = 0; bytes < REPLAY_BYTES;) {
       const { done, value } = frames.next();
       if (done) {
         this.noteMissing(value, batch);

@@ -120,7 +120,7 @@ export async function all(
 ): Promise<string[]> {
   const iterator = engine.iterate({ from: bytes(from), to: bytes(to), ...more });
   const entries: string[] = [];
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     const some = await step(iterator, max);
     entries.push(...some.entries);
     isOver = some.finished;

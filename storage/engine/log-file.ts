@@ -65,7 +65,7 @@ export class DiskFile implements LogFile {
   }
 
   append(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const written = writeSync(this.fd, bytes, at, bytes.length - at, this.size);
       at += written;
       this.size += written;

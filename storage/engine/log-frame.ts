@@ -282,7 +282,7 @@ export function parseFrame(bytes: Buffer): ReadFrame | undefined {
 
 /** Adds the puts and deletes of a frame to a database batch. */
 export function copyRows({ rows }: ReadFrame, batch: WriteBatch): void {
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const keyAt = at + ROW_HEADER_BYTES;
     const valueAt = keyAt + rows.readUInt32LE(at);
     const length = rows.readUInt32LE(at + 4);

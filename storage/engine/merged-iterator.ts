@@ -52,7 +52,7 @@ export class MergedIterator implements EngineIterator {
 
   private give(max: number, done: RowsRead): void {
     const entries: Entry[] = [];
-    for (let bytes = 0; this.hasNext && entries.length < max && bytes < MAX_NEXT_BYTES; ) {
+    for (let bytes = 0; this.hasNext && entries.length < max && bytes < MAX_NEXT_BYTES;) {
       const entry = this.take();
       if (entry === undefined) continue;
       entries.push(entry);

@@ -144,7 +144,7 @@ const COPIES: Cutter = { of: (bytes, start, end) => copyOf(bytes.subarray(start,
  */
 export function unpack(packed: Packed, copies = false): Part[] {
   const parts: Part[] = [];
-  for (const rest = new Unpacker(packed); !rest.isDone; ) parts.push(rest.next(copies ? COPIES : VIEWS));
+  for (const rest = new Unpacker(packed); !rest.isDone;) parts.push(rest.next(copies ? COPIES : VIEWS));
   return parts;
 }
 

@@ -118,7 +118,7 @@ export class RocksThread {
   }
 
   private waitFor(ticket: number): boolean {
-    for (let waited = 0; ; ) {
+    for (let waited = 0; ;) {
       const answered = Atomics.load(this.signals, Signal.answered);
       if (answered === ticket) return true;
       if (answered === GONE || waited >= this.patienceMs) return false;

@@ -16,18 +16,12 @@ it.each([
 });
 
 describe.runIf(RTLD_DEEPBIND)('the binary of the package', () => {
-  const flags = (node: string, env: NodeJS.ProcessEnv = {}) =>
-    flagsForPrebuilt({ versions: { ...process.versions, node }, env });
-
-  it('does not take its symbols from Node.js, which from version 22 on would end the process', () => {
-    expect(flags('20.20.2')).toBe(RTLD_LAZY);
-    for (const node of ['22.0.0', '24.16.0', '26.10.0'])
-      expect(flags(node, { LD_PRELOAD: 'agent.so' })).toBe(RTLD_LAZY | RTLD_DEEPBIND);
+  it('does not take its symbols from Node.js, which would end the process', () => {
+    expect(flagsForPrebuilt({ LD_PRELOAD: 'agent.so' })).toBe(RTLD_LAZY | RTLD_DEEPBIND);
   });
 
-  it('works with another allocator where that is safe, and is refused elsewhere', () => {
+  it('is refused beside another allocator', () => {
     const env = { LD_PRELOAD: '/usr/lib/x86_64-linux-gnu/libjemalloc.so.2' };
-    expect(flags('20.20.2', env)).toBe(RTLD_LAZY);
-    expect(() => flags('24.16.0', env)).toThrow(/LD_PRELOAD=.*libjemalloc.so.2 .*npm run build:rocksdb/);
+    expect(() => flagsForPrebuilt(env)).toThrow(/LD_PRELOAD=.*libjemalloc.so.2: .*npm run build:rocksdb/);
   });
 });

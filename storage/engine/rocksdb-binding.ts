@@ -42,8 +42,7 @@ const root = dirname(require.resolve('ringkv/package.json'));
 export const IN_PROJECT = join(root, 'node_modules/rocksdb');
 /**
  * The folder of RocksDB's binaries in the `ringkv` package, filled by `copy-binaries.ts`. The package does
- * not depend on `rocksdb`, whose install script rejects its own binaries on Node.js 22 and later and compiles
- * for ten minutes.
+ * not depend on `rocksdb`, whose install script rejects its own binaries and compiles for ten minutes.
  */
 export const BESIDE_PROGRAM = join(root, 'dist/rocksdb');
 /**
@@ -83,7 +82,7 @@ export const ROCKSDB_BUILD = compiledIn === undefined ? 'published' : 'release';
 export function loadRocksdb(): { readonly rocks: RocksBinding; readonly binary: string } {
   const isCompiled = compiledIn !== undefined;
   const binary = isCompiled ? join(compiledIn, COMPILED) : prebuiltIn(join(BESIDE_PROGRAM, 'prebuilds'));
-  const flags = isCompiled ? constants.dlopen.RTLD_LAZY : flagsForPrebuilt(process);
+  const flags = isCompiled ? constants.dlopen.RTLD_LAZY : flagsForPrebuilt(process.env);
   const { dlopen } = process;
   process.dlopen = (module: object, path: string) => dlopen(module, path, flags);
   try {
@@ -109,20 +108,20 @@ function prebuiltIn(folder: string): string {
 }
 
 /**
- * Returns the dlopen(3) flags for the prebuilt binary. Node.js 22 and later export a `std::regex` with a
+ * Returns the dlopen(3) flags for the prebuilt binary. Node.js exports a `std::regex` with a
  * newer ABI. On Linux the binary would link to that one and crash with std::bad_alloc (nodejs/node#57639).
  * `RTLD_DEEPBIND` prevents this, but also bypasses the `free` of a preloaded allocator, so this function
  * throws if one is preloaded.
  */
-export function flagsForPrebuilt({ versions, env }: Pick<NodeJS.Process, 'versions' | 'env'>): number {
+export function flagsForPrebuilt(env: NodeJS.ProcessEnv): number {
   const { RTLD_LAZY, RTLD_DEEPBIND } = constants.dlopen;
   // Systems without `RTLD_DEEPBIND` do not need it: their linkers differ, and the musl binary has the newer
   // ABI.
-  if (Number.parseInt(versions.node, 10) < 22 || RTLD_DEEPBIND === undefined) return RTLD_LAZY;
+  if (RTLD_DEEPBIND === undefined) return RTLD_LAZY;
   const preload = env['LD_PRELOAD'] ?? '';
   if (/malloc/.test(preload))
     throw new Error(
-      `the binary of the package "rocksdb" does not work with LD_PRELOAD=${preload} on Node.js 22 and later: unset LD_PRELOAD or, ${COMPILE}`,
+      `the binary of the package "rocksdb" does not work with LD_PRELOAD=${preload}: unset LD_PRELOAD or, ${COMPILE}`,
     );
   return RTLD_LAZY | RTLD_DEEPBIND;
 }

@@ -318,7 +318,7 @@ export class WriteBehind {
 
 /** Adds rows to the batch until they reach `mostBytes`. Returns false if the rows have run out before. */
 function fill(batch: WriteBatch, rows: Iterator<LoggedRow>, mostBytes: number): boolean {
-  for (let bytes = 0; bytes < mostBytes; ) {
+  for (let bytes = 0; bytes < mostBytes;) {
     const { done, value: row } = rows.next();
     if (done) return false;
     countWork();

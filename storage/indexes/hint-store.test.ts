@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { hintRange, parseHintKey } from '../records/key-layout.js';
 import { RecordEntry } from '../records/record-cache.js';
@@ -284,8 +284,8 @@ describe('whatever happens', () => {
     { weight: 1, arbitrary: fc.record({ do: fc.constant('crash') }) },
   ) as fc.Arbitrary<{ do: string; target: number; key: number; fails: boolean }>;
 
-  it('a hint that was kept with a group commit that succeeded is there, in the index and after a crash', () => {
-    fc.assert(
+  it('a hint that was kept with a group commit that succeeded is there, in the index and after a crash', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const world = new StoreBench();
         const start = (): HintStore => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { dataKey } from '../records/key-layout.js';
 import { StoreBench } from '../records/record-store.test-support.js';
@@ -66,7 +66,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe('a recount', () => {
-  it('is exact while writes go on, wherever they come', () => {
+  it('is exact while writes go on, wherever they come', async () => {
     const run = (before: readonly Step[], during: readonly Step[]): void => {
       const bench = new Bench();
       const play = (steps: readonly Step[]): void => {
@@ -86,7 +86,7 @@ describe('a recount', () => {
       expect(bench.recounter.known).toBe(true);
       expect(bench.said).toEqual(bench.truth);
     };
-    fc.assert(fc.property(fc.array(step), fc.array(step), run), { numRuns: 300 });
+    await fc.assert(fc.property(fc.array(step), fc.array(step), run), { numRuns: 300 });
   });
 
   it('begins anew when a database is cleared meanwhile', () => {
@@ -216,7 +216,7 @@ describe('the filter of keys', () => {
     }
   }
 
-  it('never reports a stored key as missing, after any eviction, recount or failed write', () => {
+  it('never reports a stored key as missing, after any eviction, recount or failed write', async () => {
     const run = (events: readonly Event[]): void => {
       const bench = new FilterBench();
       bench.recounter.start(undefined);
@@ -224,7 +224,7 @@ describe('the filter of keys', () => {
       const [rows, found] = bench.there;
       expect(found).toEqual(rows);
     };
-    fc.assert(fc.property(fc.array(event, { maxLength: 60 }), run), { numRuns: 500 });
+    await fc.assert(fc.property(fc.array(event, { maxLength: 60 }), run), { numRuns: 500 });
   });
 
   it('avoids disk reads, also after a kill and after a clean stop', () => {
@@ -377,7 +377,7 @@ describe('a flush', () => {
     expect(bench.recounter.known).toBe(false);
   });
 
-  it('never makes the counts omit later keys, in any order of events', () => {
+  it('never makes the counts omit later keys, in any order of events', async () => {
     type Happening = (bench: FlushBench, hlc: number, key: string) => void;
     const put: Happening = (bench, hlc, key) => bench.putLater(key, hlc);
     const answer: Happening = (bench) => bench.answer();
@@ -413,7 +413,7 @@ describe('a flush', () => {
       expect(bench.recounter.known).toBe(true);
       expect(bench.said).toEqual(bench.truth);
     };
-    fc.assert(fc.property(fc.array(step, { maxLength: 30 }), run), { numRuns: 500 });
+    await fc.assert(fc.property(fc.array(step, { maxLength: 30 }), run), { numRuns: 500 });
     expect(known).toBeGreaterThan(50);
   });
 });

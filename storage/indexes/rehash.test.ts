@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { MemoryDisk } from '../engine/engine-memory.js';
 import { dataKeyFrom, expiryRange, parseDataKey, parseExpiryKey } from '../records/key-layout.js';
@@ -68,8 +68,8 @@ const anyEvent = fc.oneof(
   { weight: 3, arbitrary: fc.constantFrom('evict', 'disk fails', 'disk fails late', 'disk works', 'power') },
 );
 
-it('keeps one row for each key through writes, failed commits, power cuts and further changes', () => {
-  fc.assert(
+it('keeps one row for each key through writes, failed commits, power cuts and further changes', async () => {
+  await fc.assert(
     fc.property(fc.array(anyEvent, { minLength: 40, maxLength: 150 }), (events) => {
       let node = open();
       let [hlc, isCounted] = [1, true];

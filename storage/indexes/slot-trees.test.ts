@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type KeyRecord, STRING } from '../values/record.js';
 import { fnv1a } from '../values/writers.js';
@@ -57,8 +57,8 @@ function built(from: ReadonlyMap<string, number>): SlotTrees {
 }
 
 describe('trees', () => {
-  it('that are updated by changes equal those built from the stored records', () => {
-    fc.assert(
+  it('that are updated by changes equal those built from the stored records', async () => {
+    await fc.assert(
       fc.property(changes, (all) => {
         const trees = newTrees();
         const left = apply(trees, all);
@@ -67,8 +67,8 @@ describe('trees', () => {
     );
   });
 
-  it('a sum over some slots is that of each of them', () => {
-    fc.assert(
+  it('a sum over some slots is that of each of them', async () => {
+    await fc.assert(
       fc.property(
         changes,
         fc.uint8Array({ minLength: SLOT_COUNT, maxLength: SLOT_COUNT, max: 1 }),
@@ -87,8 +87,8 @@ describe('trees', () => {
     );
   });
 
-  it('survive saving, and come back only into trees of the same form', () => {
-    fc.assert(
+  it('survive saving, and come back only into trees of the same form', async () => {
+    await fc.assert(
       fc.property(changes, (all) => {
         const trees = newTrees();
         apply(trees, all);

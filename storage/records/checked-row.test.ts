@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { dropBuffer, LONG_BYTES } from '../values/spare-buffers.js';
 import { checked, jsonRow, newContent, parseJsonRow, verifiedContent } from './checked-row.js';
 
 describe('a checked row', () => {
-  it('is read as it was written', () => {
-    fc.assert(
+  it('is read as it was written', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(verifiedContent(checked(Buffer.from(bytes)))).toEqual(Buffer.from(bytes));
       }),
@@ -23,8 +23,8 @@ describe('a checked row', () => {
     expect(verifiedContent(Buffer.concat([checked(Buffer.from('body')), Buffer.from([1])]))).toBeUndefined();
   });
 
-  it('is damaged if any byte is changed', () => {
-    fc.assert(
+  it('is damaged if any byte is changed', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), fc.nat(), fc.integer({ min: 1, max: 255 }), (bytes, at, flip) => {
         const row = checked(Buffer.from(bytes));
         row[at % row.length] ^= flip;

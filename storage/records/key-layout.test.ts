@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type DataKey,
@@ -43,16 +43,16 @@ const compare = (a: DataKey, b: DataKey) =>
 const sign = (n: number) => Math.sign(n);
 
 describe('data keys', () => {
-  it('order by slot, database, hash and key', () => {
-    fc.assert(
+  it('order by slot, database, hash and key', async () => {
+    await fc.assert(
       fc.property(place, place, (a, b) => {
         expect(Buffer.compare(encode(a), encode(b))).toBe(sign(compare(a, b)));
       }),
     );
   });
 
-  it('give back their parts, wherever they stand', () => {
-    fc.assert(
+  it('give back their parts, wherever they stand', async () => {
+    await fc.assert(
       fc.property(place, fc.nat(20), (one, offset) => {
         const out = Buffer.alloc(offset + 8 + one.key.length);
         expect(writeDataKey(out, offset, one.slot, one.db, one.hash, one.key)).toBe(out.length);
@@ -62,8 +62,8 @@ describe('data keys', () => {
     );
   });
 
-  it('of a position sort at or after dataKeyFrom, and all earlier ones before it', () => {
-    fc.assert(
+  it('of a position sort at or after dataKeyFrom, and all earlier ones before it', async () => {
+    await fc.assert(
       fc.property(place, place, (from, one) => {
         const start = dataKeyFrom(from.slot, from.db, from.hash);
         const inside = compare(one, { ...from, key: '' }) >= 0;
@@ -76,8 +76,8 @@ describe('data keys', () => {
 });
 
 describe('expiry keys', () => {
-  it('order by time, then by data key, and give both back', () => {
-    fc.assert(
+  it('order by time, then by data key, and give both back', async () => {
+    await fc.assert(
       fc.property(time, place, time, place, (at, a, bt, b) => {
         const [x, y] = [expiryKey(at, encode(a)), expiryKey(bt, encode(b))];
         expect(Buffer.compare(x, y)).toBe(sign(at - bt || compare(a, b)));
@@ -86,8 +86,8 @@ describe('expiry keys', () => {
     );
   });
 
-  it('are in expiryRange from the very ms they are due', () => {
-    fc.assert(
+  it('are in expiryRange from the very ms they are due', async () => {
+    await fc.assert(
       fc.property(time, fc.oneof(time, fc.constantFrom(-1, 0, 1)), place, (expireAt, now, one) => {
         if (now < 2) now += expireAt;
         const { from, to } = expiryRange(now);
@@ -99,8 +99,8 @@ describe('expiry keys', () => {
 });
 
 describe('tombstone keys', () => {
-  it('order by time, then by data key, and give the data key back', () => {
-    fc.assert(
+  it('order by time, then by data key, and give the data key back', async () => {
+    await fc.assert(
       fc.property(time, place, time, place, (at, a, bt, b) => {
         const [x, y] = [tombstoneKey(at, encode(a)), tombstoneKey(bt, encode(b))];
         expect(Buffer.compare(x, y)).toBe(sign(at - bt || compare(a, b)));
@@ -109,8 +109,8 @@ describe('tombstone keys', () => {
     );
   });
 
-  it('are in tombstoneRange from the very ms on', () => {
-    fc.assert(
+  it('are in tombstoneRange from the very ms on', async () => {
+    await fc.assert(
       fc.property(time, fc.oneof(time, fc.constantFrom(-1, 0, 1)), place, (since, until, one) => {
         if (until < 2) until += since;
         const { from, to } = tombstoneRange(until);
@@ -123,8 +123,8 @@ describe('tombstone keys', () => {
 });
 
 describe('hint keys', () => {
-  it('name the member and the key, and all lie in hintRange', () => {
-    fc.assert(
+  it('name the member and the key, and all lie in hintRange', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.constantFrom('', '10.0.0.1:16379'), key), place, (target, one) => {
         const row = hintKey(target, encode(one));
         expect(parseHintKey(row)).toEqual({ target, data: one });
@@ -135,8 +135,8 @@ describe('hint keys', () => {
   });
 });
 
-it('data, meta and expiry rows never interleave', () => {
-  fc.assert(
+it('data, meta and expiry rows never interleave', async () => {
+  await fc.assert(
     fc.property(place, time, (one, at) => {
       expect(Buffer.compare(metaKey('a'), dataKeyFrom(SLOTS))).toBe(1);
       const { from, to } = expiryRange(Number.MAX_SAFE_INTEGER);

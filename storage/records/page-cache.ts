@@ -90,7 +90,7 @@ export class PageCache {
 
   trim(): void {
     const room = Math.max(0, this.limit() - (this.ownSummaries?.bytes ?? 0));
-    for (const limit = Math.min(room, PAGE_CACHE.mostBytes); this.bytes > limit; ) {
+    for (const limit = Math.min(room, PAGE_CACHE.mostBytes); this.bytes > limit;) {
       const { done, value: page } = this.hand.next();
       if (done === true) this.hand = this.pages.keys();
       else if (page.isHot) page.isHot = false;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { collectionOf, collectionVersion } from '../values/collections/collection-version.js';
 import { type KeyRecord, makeRecord } from '../values/record.js';
@@ -146,9 +146,9 @@ class Play {
 
 it.each([SET, LIST, SORTED_SET] as const)(
   'all recent versions of a paged collection hold their elements, and no row is left over: type %i',
-  (type) => {
+  async (type) => {
     let forks = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (all) => {
         const play = new Play(type);
         const { bench } = play;

@@ -411,7 +411,7 @@ export class RecordCache {
    * queue, whose keys never come back, would fill the cache with them. Yields at the end of each tick's work.
    */
   private *sweepAbsent(): Generator<void, never> {
-    for (let visited = 0; ; ) {
+    for (let visited = 0; ;) {
       for (let ticks = 0; ticks < SWEEP_PAUSE_TICKS || !this.mayHaveAbsent; ticks++) yield;
       this.mayHaveAbsent = false;
       for (const map of this.dbs) {

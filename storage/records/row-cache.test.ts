@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SingleRecord } from '../values/single-record.js';
 import { STRING } from '../values/version-type.js';
@@ -19,12 +19,12 @@ function leave(rows: RowCache, key: string, payload: string, db = 0): void {
 }
 
 describe('the row cache', () => {
-  it('returns the newest stored row, byte for byte', () => {
+  it('returns the newest stored row, byte for byte', async () => {
     const text = fc
       .array(fc.integer({ min: 0, max: 255 }), { maxLength: 20 })
       .map((bytes) => String.fromCharCode(...bytes));
     const key = fc.constantFrom('', 'a', 'b', '\xff\0', 'c'.repeat(300));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.integer({ min: 0, max: 1 }), key, text), { maxLength: 40 }),
         (left) => {

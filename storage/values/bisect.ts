@@ -4,7 +4,7 @@
  */
 export function bisect(start: number, end: number, passes: (index: number) => boolean): number {
   let low = start;
-  for (let high = end; low < high; ) {
+  for (let high = end; low < high;) {
     const middle = low + ((high - low) >>> 1);
     if (passes(middle)) high = middle;
     else low = middle + 1;

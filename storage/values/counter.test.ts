@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   addShare,
@@ -42,8 +42,8 @@ function normal(n: number | bigint): number | bigint {
 const sum = (all: readonly Change[]): bigint => all.reduce((total, { amount }) => total + BigInt(amount), 0n);
 
 describe('a counter', () => {
-  it('is the sum of all that was added, and of what each writer added', () => {
-    fc.assert(
+  it('is the sum of all that was added, and of what each writer added', async () => {
+    await fc.assert(
       fc.property(changes, (all) => {
         const counter = counted(all);
         expect(BigInt(counter.value)).toBe(sum(all));
@@ -56,8 +56,8 @@ describe('a counter', () => {
     );
   });
 
-  it('is decoded unchanged from its stored form, which begins with its text', () => {
-    fc.assert(
+  it('is decoded unchanged from its stored form, which begins with its text', async () => {
+    await fc.assert(
       fc.property(changes, fc.nat(), fc.nat(1), (all, hlc, expiredAt) => {
         const counter = counted(all, {
           ...NOTHING,
@@ -120,8 +120,8 @@ describe('two merged states of a counter', () => {
       }),
     }));
 
-  it('contain every increment that either has, once', () => {
-    fc.assert(
+  it('contain every increment that either has, once', async () => {
+    await fc.assert(
       fc.property(states, ({ states: [a, b] }) => {
         const together = joinCounters(a.counter, b.counter);
         expect(BigInt(together.value)).toBe(sum([...new Set([...a.known, ...b.known])]));
@@ -129,8 +129,8 @@ describe('two merged states of a counter', () => {
     );
   });
 
-  it('are the same in whatever order, however often', () => {
-    fc.assert(
+  it('are the same in whatever order, however often', async () => {
+    await fc.assert(
       fc.property(states, ({ states: [{ counter: a }, { counter: b }, { counter: c }] }) => {
         expect(joinCounters(a, a)).toEqual(a);
         expect(joinCounters(a, b)).toEqual(joinCounters(b, a));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { addDecimals, type Decimal, negated, plainDecimal } from './decimal.js';
 
@@ -18,7 +18,7 @@ it.each(['', '-0', '3.0', '03', '.5', '5.', '+1', '1e3', 'inf', '1'.repeat(19), 
   (text) => expect(plainDecimal(text)).toBeUndefined(),
 );
 
-it('sums are the same in any order, and what was added can be taken away', () => {
+it('sums are the same in any order, and what was added can be taken away', async () => {
   const decimal: fc.Arbitrary<Decimal> = fc
     .stringMatching(/^-?[1-9]?\d(\.\d{0,20}[1-9])?$/)
     .map((text) => plainDecimal(text) ?? 0);
@@ -26,5 +26,5 @@ it('sums are the same in any order, and what was added can be taken away', () =>
     expect(addDecimals(addDecimals(a, b), c)).toBe(addDecimals(addDecimals(c, b), a));
     expect(addDecimals(addDecimals(a, b), negated(b))).toBe(a);
   });
-  fc.assert(property, { numRuns: 300, seed: 1 });
+  await fc.assert(property, { numRuns: 300, seed: 1 });
 });

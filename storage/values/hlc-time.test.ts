@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hlcFromMs, TimeScale } from './hlc-time.js';
 
@@ -12,8 +12,8 @@ function slewedBy(ms: number): TimeScale {
   return scale;
 }
 
-it('a slew begins above the reading that was ahead, and ends at the wall clock', () => {
-  fc.assert(
+it('a slew begins above the reading that was ahead, and ends at the wall clock', async () => {
+  await fc.assert(
     fc.property(aheadMs, (ms) => {
       const scale = slewedBy(ms);
       const { until } = scale.slew!;
@@ -25,8 +25,8 @@ it('a slew begins above the reading that was ahead, and ends at the wall clock',
   );
 });
 
-it('readings rise with the time and tell it exactly, before, during and after a slew', () => {
-  fc.assert(
+it('readings rise with the time and tell it exactly, before, during and after a slew', async () => {
+  await fc.assert(
     fc.property(aheadMs, fc.double({ min: -1, max: 2, noNaN: true }), (ms, share) => {
       const scale = slewedBy(ms);
       const at = NOW + Math.floor(share * Math.min(ms, 9 * YEAR_MS));
@@ -37,9 +37,9 @@ it('readings rise with the time and tell it exactly, before, during and after a 
   );
 });
 
-it('nodes end with the same slew in whatever order they learn of several', () => {
+it('nodes end with the same slew in whatever order they learn of several', async () => {
   const slew = fc.record({ from: fc.integer({ min: 1, max: 4 }), until: fc.integer({ min: 5, max: 8 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(slew), (slews) => {
       const [a, b] = [new TimeScale(), new TimeScale()];
       for (const one of slews) a.adopt(one);

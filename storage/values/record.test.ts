@@ -1,5 +1,5 @@
 import zlib from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CORRUPT,
@@ -62,8 +62,8 @@ function encode(value: KeyRecord, hash = HASH): Buffer {
 const decode = (from: Buffer, hash = HASH) => decodeRecord(hash, writers, from, 0, from.length);
 
 describe('the codec', () => {
-  it('decodes what it encoded, in the number of bytes that it predicted', () => {
-    fc.assert(
+  it('decodes what it encoded, in the number of bytes that it predicted', async () => {
+    await fc.assert(
       fc.property(record, (value) => {
         const encoded = encode(value);
         expect(encoded.length).toBe(encodedBytes(value));
@@ -72,8 +72,8 @@ describe('the codec', () => {
     );
   });
 
-  it('reads a record amidst other bytes, and its payload outlives them', () => {
-    fc.assert(
+  it('reads a record amidst other bytes, and its payload outlives them', async () => {
+    await fc.assert(
       fc.property(record, fc.nat(9), (value, before) => {
         const encoded = encode(value);
         const frame = Buffer.concat([Buffer.alloc(before, 1), encoded, Buffer.alloc(5, 1)]);
@@ -84,10 +84,10 @@ describe('the codec', () => {
     );
   });
 
-  it('means the same to a process that numbers the writers otherwise', () => {
+  it('means the same to a process that numbers the writers otherwise', async () => {
     const others = new WriterTable();
     for (const writer of [...WRITERS].reverse()) others.index(writers.id(writer));
-    fc.assert(
+    await fc.assert(
       fc.property(record, (value) => {
         const encoded = encode(value);
         const decoded = decodeRecord(HASH, others, encoded, 0, encoded.length) as KeyRecord;
@@ -123,8 +123,8 @@ describe('the codec', () => {
 });
 
 describe('a damaged record', () => {
-  it('is CORRUPT whatever bit flips', () => {
-    fc.assert(
+  it('is CORRUPT whatever bit flips', async () => {
+    await fc.assert(
       fc.property(record, (value) => {
         const encoded = encode(value);
         for (let bit = 0; bit < encoded.length * 8; bit++) {
@@ -137,8 +137,8 @@ describe('a damaged record', () => {
     );
   });
 
-  it('is CORRUPT wherever it is cut off, and with a byte too many', () => {
-    fc.assert(
+  it('is CORRUPT wherever it is cut off, and with a byte too many', async () => {
+    await fc.assert(
       fc.property(record, byte, (value, extra) => {
         const encoded = encode(value);
         for (let length = 0; length < encoded.length; length++)
@@ -159,8 +159,8 @@ describe('a damaged record', () => {
     }
   });
 
-  it('is CORRUPT under another key', () => {
-    fc.assert(
+  it('is CORRUPT under another key', async () => {
+    await fc.assert(
       fc.property(record, fc.nat(0xffffffff), (value, hash) => {
         fc.pre(hash !== HASH);
         expect(decode(encode(value), hash)).toBe(CORRUPT);
@@ -168,8 +168,8 @@ describe('a damaged record', () => {
     );
   });
 
-  it('with a matching checksum decodes as CORRUPT or as a whole record, and never throws', () => {
-    fc.assert(
+  it('with a matching checksum decodes as CORRUPT or as a whole record, and never throws', async () => {
+    await fc.assert(
       fc.property(record, fc.nat(), fc.nat(255), (value, at, byte) => {
         const encoded = encode(value);
         encoded[5 + (at % (encoded.length - 5))] = byte;

@@ -45,7 +45,7 @@ function isLongAt(bytes: readonly number[], at: number): boolean {
 }
 
 export function* runsOf(bytes: readonly number[]): Generator<Run> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const run = runAt(bytes, at);
     yield run;
     at += run.isLong ? 2 : 1;

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packStrings, unpackStrings } from './string-list.js';
 
@@ -13,8 +13,8 @@ const strings = fc.array(
   { maxLength: 8 },
 );
 
-it('a list of strings is decoded unchanged, whatever bytes they have', () => {
-  fc.assert(
+it('a list of strings is decoded unchanged, whatever bytes they have', async () => {
+  await fc.assert(
     fc.property(strings, (list) => {
       expect(unpackStrings(packStrings(list)!)).toEqual(list);
     }),
@@ -46,8 +46,8 @@ it('a short part of a long string does not keep the whole in memory', () => {
 });
 
 describe('is undefined when garbled', () => {
-  it('cut off anywhere, or longer than it says', () => {
-    fc.assert(
+  it('cut off anywhere, or longer than it says', async () => {
+    await fc.assert(
       fc.property(strings, byte, (list, extra) => {
         const packed = packStrings(list)!;
         for (let end = 0; end < packed.length; end++)

@@ -35,7 +35,7 @@ export function typeName(type: VersionType): string {
 
 /** Returns the type with this name in lower case, or undefined if there is none. */
 export function typeNamed(name: string): VersionType | undefined {
-  const type = NAMES.findIndex((one) => one === name);
+  const type = NAMES.indexOf(name);
   return type > TOMBSTONE ? (type as VersionType) : kindNamed(name)?.number;
 }
 

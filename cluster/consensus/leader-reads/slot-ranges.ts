@@ -73,7 +73,7 @@ export class SlotRanges {
   has(slot: number): boolean {
     const { bounds } = this;
     let passed = 0;
-    for (let end = bounds.length; passed < end; ) {
+    for (let end = bounds.length; passed < end;) {
       const middle = (passed + end) >>> 1;
       if (bounds[middle] <= slot) passed = middle + 1;
       else end = middle;
@@ -119,7 +119,7 @@ export class SlotRanges {
     const { bounds } = this;
     const width = topology.alone ? SLOTS : Math.min(topology.shardWidth, topology.rangeWidth);
     for (let i = 0; i < bounds.length; i += 2)
-      for (let first = bounds[i]; first < bounds[i + 1]; ) {
+      for (let first = bounds[i]; first < bounds[i + 1];) {
         const end = Math.min(bounds[i + 1], first - (first % width) + width);
         visit(first, end);
         first = end;

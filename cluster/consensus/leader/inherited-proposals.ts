@@ -36,7 +36,7 @@ export class InheritedProposals {
    * its keys to propose. Returns an empty list if there is no such proposal.
    */
   takeNext(entries: readonly RecordEntry[], world: JudgeWorld): readonly ProposalKey[] {
-    for (let at = 0; this.any; ) {
+    for (let at = 0; this.any;) {
       const proposal = this.proposals.shift()!;
       const adopted = adoptable(proposal, entries.slice(at, at + proposal.keys.length), world);
       if (adopted.length > 0) return adopted;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../../storage/values/record.js';
 import { RecordScratch } from '../../../storage/values/record-scratch.js';
@@ -141,9 +141,9 @@ describe('an invalid repair message closes the connection', () => {
     expect(bench.hear(type, write)).toBe(false);
   });
 
-  it('without throwing, whatever its bytes', () => {
+  it('without throwing, whatever its bytes', async () => {
     const { messages } = bench.repair;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...messages), fc.uint8Array({ maxLength: 60 }), (type, bytes) => {
         const buffer = Buffer.from(bytes);
         bench.repair.onMessage(type, PEER, readerOf(buffer));

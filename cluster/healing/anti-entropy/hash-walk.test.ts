@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { HashRange } from '../../../storage/indexes/range-list.js';
 import type { StoreBench } from '../../../storage/records/record-store.test-support.js';
@@ -46,9 +46,9 @@ const someRanges = fc
       }),
   );
 
-it('one walk over several ranges finds what they hold, each under its number, and nothing between them', () => {
+it('one walk over several ranges finds what they hold, each under its number, and nothing between them', async () => {
   const { bench, rows } = filled(300);
-  fc.assert(
+  await fc.assert(
     fc.property(someRanges, fc.nat({ max: 40 }), (ranges, enough) => {
       const found: [number, string][] = [];
       let left = enough + 1;

@@ -67,7 +67,7 @@ export class LatencyMeter {
 
   private tailBucket(): number {
     let bucket = BUCKETS;
-    for (let slower = 0; slower <= this.commands * TAIL_SHARE; ) slower += this.counts[--bucket];
+    for (let slower = 0; slower <= this.commands * TAIL_SHARE;) slower += this.counts[--bucket];
     return bucket;
   }
 }

@@ -13,7 +13,7 @@ export function nextPiece(iterator: DifferenceIterator | undefined): {
   isLast: boolean;
 } {
   const differences: Difference[] = [];
-  for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0; ) {
+  for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0;) {
     const next = iterator?.next();
     if (next === undefined || next.done === true) return { differences, isLast: true };
     if (next.value === undefined) pages--;

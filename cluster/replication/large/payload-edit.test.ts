@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { editBetween, replacingEdit, withEdit } from './payload-edit.js';
 
@@ -8,9 +8,9 @@ function spliced(text: string, at: number, removed: number, added: string): stri
   return text.slice(0, at) + added + text.slice(at + removed);
 }
 
-it('an edit gives the payload that it was made for', () => {
+it('an edit gives the payload that it was made for', async () => {
   const splice = fc.tuple(fc.nat(2100), fc.nat(40), fc.string({ maxLength: 40 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(2000), fc.array(splice, { maxLength: 4 }), (length, splices) => {
       const before = TEXT.slice(0, length);
       const after = splices.reduce((text, one) => spliced(text, ...one), before);

@@ -50,7 +50,7 @@ export function withEdit(before: string, edit: string): string | undefined {
   const length = bytes.readUInt32BE(0);
   const out = textBuffer(length).subarray(0, length);
   let end = 0;
-  for (let at = HEAD_BYTES; at < bytes.length; ) {
+  for (let at = HEAD_BYTES; at < bytes.length;) {
     const start = bytes.readUInt32BE(at);
     end += out.latin1Write(before.slice(start, start + bytes.readUInt32BE(at + 4)), end);
     const added = at + PIECE_BYTES;
@@ -103,7 +103,7 @@ function commonTail(a: string, b: string): number {
   const partOf = (text: string, from: number, to: number): string =>
     text.slice(text.length - to, text.length - from);
   let same = 0;
-  for (let limit = most; limit - same > BLOCK_BYTES; ) {
+  for (let limit = most; limit - same > BLOCK_BYTES;) {
     const middle = (same + limit) >>> 1;
     if (partOf(a, same, middle) === partOf(b, same, middle)) same = middle;
     else limit = middle;

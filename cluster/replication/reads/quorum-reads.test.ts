@@ -20,7 +20,7 @@ beforeEach(() => {
 
 /** Time goes by, and the reads under way are looked through as often as they ask for it. */
 function pass(ms: number): void {
-  for (const end = bench.now + ms; bench.now < end; ) {
+  for (const end = bench.now + ms; bench.now < end;) {
     bench.now += LOOK_MS;
     bench.coordinator.reads.checkLate();
   }

@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 const DAY_MS = 86_400_000;
-/** An older entry is made anew, so that "the newest Node.js" stays that. */
+/** An older entry is made anew, so that "the newest Valkey" stays that. */
 const FRESH_MS = 7 * DAY_MS;
 /** It is deleted a day later, when no run uses it any more. */
 const KEPT_MS = FRESH_MS + DAY_MS;

@@ -56,8 +56,7 @@ static int noting_fdatasync(int fd) { return noted(fd, syscall(SYS_fdatasync, fd
 int fsync(int fd) { return noting_fsync(fd); }
 int fdatasync(int fd) { return noting_fdatasync(fd); }
 
-// From Node.js 22 on, RocksDB is loaded with RTLD_DEEPBIND and passes a preloaded library by. See
-// rtld-audit(7).
+// RocksDB is loaded with RTLD_DEEPBIND and passes a preloaded library by. See rtld-audit(7).
 unsigned la_version(unsigned version) { return version; }
 
 unsigned la_objopen(struct link_map *object, Lmid_t list, uintptr_t *cookie) {

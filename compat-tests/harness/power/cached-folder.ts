@@ -68,7 +68,7 @@ function changed(old: Buffer, changes: readonly Change[], arrives: (sector: numb
   for (const change of changes) {
     if ('size' in change) bytes.fill(0, change.size);
     else
-      for (let at = change.at; at < change.at + change.bytes.length; ) {
+      for (let at = change.at; at < change.at + change.bytes.length;) {
         const sector = Math.floor(at / SECTOR_BYTES);
         const end = (sector + 1) * SECTOR_BYTES;
         if (arrives(sector)) change.bytes.copy(bytes, at, at - change.at, end - change.at);

@@ -1,11 +1,8 @@
-import { type ChildProcess, execFileSync, fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { RunOptions } from '../run-seed.js';
 
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
-const KNOWN_FLAGS = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
-/** Without this flag, the memory of every few Lua states causes a full collection. Node.js 20 lacks it. */
-const COUNT_EXTERNAL = '--external-memory-accounted-in-global-limit';
 /**
  * V8 flags for the workers, which trade memory for processor time. Each CPU already runs a worker, so extra
  * garbage collector threads only cost time, and pauses do no harm. The young generation is large because most
@@ -19,7 +16,8 @@ export const V8_FLAGS = [
   '--max-semi-space-size=64',
   '--initial-old-space-size=500',
   '--heap-growing-percent=400',
-  ...(KNOWN_FLAGS.includes(COUNT_EXTERNAL) ? [COUNT_EXTERNAL] : []),
+  // Without this flag, the memory of every few Lua states causes a full collection.
+  '--external-memory-accounted-in-global-limit',
 ];
 
 /** A seed to run, or a mutant to look for. */

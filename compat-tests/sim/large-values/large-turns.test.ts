@@ -129,7 +129,7 @@ it('a script that is sent on to the next leader leaves no drafts and no records 
   scene.putFirst(second);
   world.runFor(3000);
   await setImmediate();
-  await shrinkHeap();
+  shrinkHeap();
   expect(done).not.toHaveBeenCalled();
   expect([...used].map(([name, one]) => [name, one.deref() !== undefined])).toEqual([
     ['drafts', false],

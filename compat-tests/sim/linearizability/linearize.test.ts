@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SimRandom } from '../world/sim-random.js';
 import { type Answer, History } from './history.js';
@@ -215,9 +215,9 @@ function someOrderExplains(history: History): boolean {
 }
 
 describe('compared with a brute-force search', () => {
-  it('the checker gives the same verdict on random histories', () => {
+  it('the checker gives the same verdict on random histories', async () => {
     const found = { linearizable: 0, anomaly: 0, undecided: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(anyHistory, (history) => {
         const { kind } = linearize(history);
         found[kind]++;
@@ -236,7 +236,7 @@ function atomicHistory(steps: number, clients: number, random: SimRandom): Histo
   let state: Held = NOTHING;
   const idle = Array.from({ length: clients }, (_, i) => i);
   const busy: { readonly client: number; readonly finish: () => void }[] = [];
-  for (let asked = 0; asked < steps; ) {
+  for (let asked = 0; asked < steps;) {
     if (idle.length > 0 && random.chance(0.5)) {
       const client = idle.pop()!;
       const value = `${1000 * asked}`;

@@ -161,7 +161,7 @@ it.each([false, true])(
 /** The frame without its messages of this type. */
 function without(type: number, frame: Buffer): Buffer {
   const kept: Buffer[] = [];
-  for (let at = 0; at < frame.length; ) {
+  for (let at = 0; at < frame.length;) {
     const end = at + LENGTH_BYTES + frame.readUInt32BE(at);
     if (frame[at + LENGTH_BYTES] !== type) kept.push(frame.subarray(at, end));
     at = end;

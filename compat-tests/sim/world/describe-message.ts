@@ -69,7 +69,7 @@ export class Describer {
   /** Describes each message in the frame that concerns records or commands. */
   frame(from: string, to: string, bytes: Buffer): Described[] {
     const told: Described[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = at + LENGTH_BYTES + bytes.readUInt32BE(at);
       const body = this.reader.reset(bytes, at + LENGTH_BYTES, end);
       const type = body.u8();

@@ -77,7 +77,7 @@ export class GossipWorld {
   }
 
   runFor(ms: number): void {
-    for (const end = this.now + ms; this.now < end; ) this.tick();
+    for (const end = this.now + ms; this.now < end;) this.tick();
   }
 
   /**

@@ -153,7 +153,7 @@ export class SimLogFile implements LogFile {
    */
   private withoutSomeSectors(): Buffer {
     const found = Buffer.concat([this.onDisk(this.bytes)], this.zerosEnd);
-    for (let at = this.safe.length; at < this.size; ) {
+    for (let at = this.safe.length; at < this.size;) {
       const end = at + SECTOR_BYTES - (at % SECTOR_BYTES);
       if (this.disk.random.chance(0.4)) found.subarray(at, end).fill(0);
       at = end;

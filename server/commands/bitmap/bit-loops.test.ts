@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ChunkedString } from '../../../storage/values/long-strings/chunked-string.js';
 import { combined, countBits, firstBit, OPERATIONS } from './bit-loops.js';
@@ -11,9 +11,9 @@ const edge = fc
 const bitOffset = fc.tuple(edge, fc.nat(7)).map(([byte, bit]) => 8 * byte + bit);
 const LENGTH = 131_080;
 
-it('counts and finds the bits of any range, in a whole string and in chunks', () => {
+it('counts and finds the bits of any range, in a whole string and in chunks', async () => {
   const flipped = fc.uniqueArray(bitOffset, { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(0, 1), flipped, bitOffset, bitOffset, (usual, offsets, one, other) => {
       const bytes = Buffer.alloc(LENGTH, usual * 0xff);
       for (const offset of offsets) bytes[offset >> 3] ^= 0x80 >> (offset & 7);

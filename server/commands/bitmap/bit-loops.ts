@@ -25,7 +25,7 @@ const [RESULT, SOURCE, TWICE, BOTH] = [0, 1, 2, 3].map((i) => i * WINDOW_BYTES);
 /** Counts the bits of the range that are 1. */
 export function countBits(text: Bitmap, { first, last }: BitRange): number {
   let count = 0;
-  for (let from = first; from <= last; ) {
+  for (let from = first; from <= last;) {
     const to = lastOfWindow(from, WINDOW_BYTES, last);
     count += loops().count(loadBits(text, from, to, 0));
     from = to + 1;

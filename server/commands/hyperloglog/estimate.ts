@@ -22,7 +22,7 @@ function sigma(share: number): number {
   let x = share;
   let y = 1;
   let z = share;
-  for (let before = Number.NaN; z !== before; ) {
+  for (let before = Number.NaN; z !== before;) {
     x *= x;
     before = z;
     z += x * y;
@@ -36,7 +36,7 @@ function tau(share: number): number {
   let x = share;
   let y = 1;
   let z = 1 - share;
-  for (let before = Number.NaN; z !== before; ) {
+  for (let before = Number.NaN; z !== before;) {
     x = Math.sqrt(x);
     before = z;
     y *= 0.5;

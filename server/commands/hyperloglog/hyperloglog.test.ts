@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DamagedSketch, REGISTERS, Sketch } from '../../../storage/values/sketch.js';
 import { STRING } from '../../../storage/values/version-type.js';
@@ -22,8 +22,8 @@ const sketch = fc.oneof(raises(2, 200), raises(32, 2500), raises(63, 200)).map((
   return made.payload;
 });
 
-it('unites sparse and dense HyperLogLogs as raising one register after the other does', () => {
-  fc.assert(
+it('unites sparse and dense HyperLogLogs as raising one register after the other does', async () => {
+  await fc.assert(
     fc.property(fc.array(sketch, { minLength: 1, maxLength: 3 }), (payloads) => {
       const all = payloads.map((payload) => Sketch.of(payload).registers());
       const due = all.reduce((highest, values) => highest.map((value, i) => Math.max(value, values[i])));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WriterTable, writerId } from '../../../storage/values/writers.js';
 import { decodeToken, encodeToken } from './context-token.js';
@@ -16,8 +16,8 @@ const contexts = fc.subarray(nodes, { minLength: 1 }).chain((some) =>
 );
 
 describe('a context token', () => {
-  it('gives back the context it was made of, on any node of the cluster, and is printable', () => {
-    fc.assert(
+  it('gives back the context it was made of, on any node of the cluster, and is printable', async () => {
+    await fc.assert(
       fc.property(contexts, (context) => {
         const token = encodeToken(context, OF, 'secret', writers);
         expect(token).toMatch(/^[\w-]+$/);
@@ -42,8 +42,8 @@ describe('a context token', () => {
     expect(decodeToken(token, OF, 'other', writers)).toBeUndefined();
   });
 
-  it('is refused with any character changed, missing or added', () => {
-    fc.assert(
+  it('is refused with any character changed, missing or added', async () => {
+    await fc.assert(
       fc.property(contexts, fc.nat(), fc.string({ minLength: 1, maxLength: 1 }), (context, at, char) => {
         const token = encodeToken(context, OF, '', writers);
         const i = at % token.length;
@@ -63,8 +63,8 @@ describe('a context token', () => {
     expect(others.has(writers.id(nodes[0]))).toBe(false);
   });
 
-  it('is refused if it is arbitrary text', () => {
-    fc.assert(
+  it('is refused if it is arbitrary text', async () => {
+    await fc.assert(
       fc.property(fc.string({ minLength: 1, unit: 'binary' }), (text) => {
         expect(decodeToken(text, OF, '', writers)).toBeUndefined();
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
 import type { Version } from '../../../storage/values/record.js';
@@ -12,8 +12,8 @@ const score = fc.constantFrom(...SCORES);
 const bound = fc.tuple(fc.constantFrom('', '('), score).map((parts) => parts.join(''));
 const member = fc.nat(300).map((n) => `m${n}`);
 
-it('a large sorted set has the ranks and ranges of a small one, whatever changes', () => {
-  fc.assert(
+it('a large sorted set has the ranks and ranges of a small one, whatever changes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(member, fc.option(score)), { maxLength: 200 }),
       fc.array(fc.tuple(bound, bound), { maxLength: 5 }),

@@ -1,5 +1,5 @@
 // What commands read of a stream with many pending entries, and that the tallies agree with a plain scan.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { edited } from '../../../cluster/versions/collection-edit.js';
 import { merge, succeeded } from '../../../cluster/versions/version.js';
@@ -217,10 +217,10 @@ function expectAsScanned(group: ConsumerGroup, from: string, to: string, until: 
   if (all.length > 0) expect(group.pendingEnds).toEqual([all[0].id, all.at(-1)!.id]);
 }
 
-it('the tallies agree with a scan, through changes, concurrent versions, checkpoints and evictions', () => {
+it('the tallies agree with a scan, through changes, concurrent versions, checkpoints and evictions', async () => {
   const restore = useTinyPages();
   try {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 50, maxLength: 60 }), (steps) => {
         const bench = new StreamBench();
         for (const group of ['g', 'h']) bench.run(`XGROUP CREATE k ${group} 0 MKSTREAM`);

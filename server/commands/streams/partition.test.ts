@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { edited } from '../../../cluster/versions/collection-edit.js';
 import { highestHlc, merge, succeeded } from '../../../cluster/versions/version.js';
@@ -217,8 +217,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 40, size: 'max' },
 );
 
-it('in any order of merges every entry is delivered, and none after its acknowledgement is known', () => {
-  fc.assert(
+it('in any order of merges every entry is delivered, and none after its acknowledgement is known', async () => {
+  await fc.assert(
     fc.property(steps, (played) => {
       const sides = Array.from({ length: SIDES }, (_, i) => new Side(i));
       sides[0].run('XGROUP CREATE k g 0 MKSTREAM');
@@ -295,12 +295,12 @@ const LOOKS = [
 it.each([
   ['a run of deliveries', 'deliveries one by one', false, false],
   ['a small stream', 'a large one, of which only what differs is merged', true, true],
-])('%s gives the same replies and merges as %s', (_, __, hasRuns, isLarge) => {
+])('%s gives the same replies and merges as %s', async (_, __, hasRuns, isLarge) => {
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ on, line }) },
     { weight: 1, arbitrary: fc.record({ on, from: on }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (played) => {
       const worlds = [[0, 1, 2].map((i) => new Side(i)), [0, 1, 2].map((i) => new Side(i, hasRuns, isLarge))];
       for (const sides of worlds) {

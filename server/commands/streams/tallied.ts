@@ -47,7 +47,7 @@ function* prepareAll(groups: readonly ConsumerGroup[]): Counting {
 
 /** Returns true if all is counted. */
 function countSlice(counting: Counting): boolean {
-  for (let room = TALLY_SLICE.bytes; room > 0; ) {
+  for (let room = TALLY_SLICE.bytes; room > 0;) {
     const step = counting.next();
     if (step.done === true) return true;
     room -= step.value;

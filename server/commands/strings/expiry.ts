@@ -65,7 +65,7 @@ export class ExpiryOption {
 
   /** Parses all arguments from `first` on. Returns false if one is not a valid expiry option. */
   takeRest(argv: readonly string[], first: number): boolean {
-    for (let i = first; i < argv.length; ) {
+    for (let i = first; i < argv.length;) {
       const taken = this.take(argv, i);
       if (taken === 0) return false;
       i += taken;

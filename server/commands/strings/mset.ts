@@ -48,7 +48,7 @@ function parseOptions(
   if (end > argv.length) return 'ERR wrong number of key-value pairs';
   const expiry = new ExpiryOption('KEEPTTL');
   let presence: 'NX' | 'XX' | undefined;
-  for (let i = end; i < argv.length; ) {
+  for (let i = end; i < argv.length;) {
     const word = argv[i].toUpperCase();
     const isPresence = (word === 'NX' || word === 'XX') && (presence ?? word) === word;
     if (isPresence) presence = word;

@@ -27,7 +27,7 @@ function parseOptions(argv: readonly string[]): SetOptions | undefined {
     expected: '',
     get: false,
   };
-  for (let i = 3; i < argv.length; ) {
+  for (let i = 3; i < argv.length;) {
     const taken = takeOption(options, argv, i) || options.expiry.take(argv, i);
     if (taken === 0) return undefined;
     i += taken;

@@ -40,7 +40,7 @@ export class Inbox {
   /** Handles a chunk from the socket. Its memory is used again afterwards. */
   receive(chunk: Buffer): void {
     if (this.bytes === 0 && this.readsAhead === 'never') return this.take(chunk);
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const used = this.bytes % BLOCK_BYTES;
       if (used === 0) this.blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
       const copied = chunk.copy(this.blocks.at(-1)!, used, at);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Hold, type Pending, PendingSlots } from './pending-slots.js';
 
@@ -57,14 +57,14 @@ it('a command that reaches one more key while it runs takes no hold of another c
   expect(slots.conflicts(5, 'read')).toBe(true);
 });
 
-it('agrees with a plain list of what is pending, in any mixture', () => {
+it('agrees with a plain list of what is pending, in any mixture', async () => {
   const step = fc.record({
     of: fc.array(fc.nat(2), { maxLength: 3 }),
     hold: fc.constantFrom(...HOLDS),
     ends: fc.option(fc.nat(), { freq: 2 }),
     asks: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const slots = new PendingSlots();
       const pending: { one: Pending; of: number[]; hold: SlotHold }[] = [];

@@ -87,7 +87,7 @@ export class ShortWay implements CallOwner {
     const mayBeRedirected = redirects.concerns(client);
     const { cached } = this.host.reads;
     cached.begin(levelOf(client), now, startedAt);
-    for (let argv = first; ; ) {
+    for (let argv = first; ;) {
       this.load(argv, row, client, now);
       if (!this.isAllowed(mayBeRedirected) || !this.findRecords()) return this.leave(reader, argv);
       if (this.unconfirmed.length > 0)

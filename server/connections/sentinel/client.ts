@@ -63,7 +63,7 @@ export class SentinelClient {
       maxQueryBuffer: () => 8 * MAX_INPUT_BYTES,
     });
     socket.on('drain', () => this.serve());
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.decoder.push(chunk);
       this.serve();
     });

@@ -135,7 +135,7 @@ export class Backup {
   async nextPiece(): Promise<Buffer> {
     if (this.cancelled !== undefined) throw this.cancelled;
     const parts: Buffer[] = [];
-    for (let bytes = 0; bytes < PIECE_BYTES && !this.isWhole; ) {
+    for (let bytes = 0; bytes < PIECE_BYTES && !this.isWhole;) {
       const { done, value } = await this.chunks.next();
       if (this.cancelled !== undefined) throw this.cancelled;
       this.isWhole = done === true;
@@ -190,7 +190,7 @@ export class Backup {
   }
 
   private async *writeKeys(snapshot: Snapshot, writer: KeyWriter): AsyncGenerator<Buffer> {
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const batch = await nextBatch(snapshot);
       isLast = batch.isLast;
       for (const key of batch.keys) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TOO_LONG } from '../../../cluster/rpc/calls.js';
 import { Failure } from '../../../cluster/rpc/index.js';
@@ -58,8 +58,8 @@ describe('a command', () => {
     expect(decodeRequest(parts.join(''), table)).toMatchObject({ argv: ['set', 'k', value] });
   });
 
-  it('arrives as it was sent, with what its client had set', () => {
-    fc.assert(
+  it('arrives as it was sent, with what its client had set', async () => {
+    await fc.assert(
       fc.property(anySettings, argv, (sent, args) => {
         expect(decodeRequest(encodeCommand(sent, args) as string, table)).toEqual({
           kind: 'command',
@@ -80,10 +80,10 @@ describe('an EXEC', () => {
     expect(request.queued[0].argv).toEqual(argv);
   });
 
-  it('arrives as it was sent, each command with its row and each watched key with its state', () => {
+  it('arrives as it was sent, each command with its row and each watched key with its state', async () => {
     const watch = fc.record({ db: fc.nat(15), key: bytes, state: bytes });
     const queue = fc.array(fc.record({ db: fc.nat(15), argv }), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(anySettings, fc.array(watch, { maxLength: 3 }), queue, (sent, watches, commands) => {
         const queued = commands.map(({ db, argv }) => ({ db, argv, row: table.lookup(argv[0])! }));
         const request = decodeRequest(encodeExec({ settings: sent, watches, queued }) as string, table);
@@ -142,8 +142,8 @@ describe('an EXEC', () => {
 });
 
 describe('a WATCH', () => {
-  it('arrives as it was sent', () => {
-    fc.assert(
+  it('arrives as it was sent', async () => {
+    await fc.assert(
       fc.property(anySettings, fc.array(bytes, { minLength: 1, maxLength: 4 }), (sent, keys) => {
         expect(decodeRequest(encodeWatch(sent, keys)!, table)).toEqual({
           kind: 'watch',

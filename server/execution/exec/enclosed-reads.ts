@@ -98,7 +98,7 @@ function randomKey(run: Run, db: number, picked: string | undefined): string | u
   if (picked === undefined) return run.ownWrites(db, null).find(({ type }) => type !== null)?.key;
   if (run.ownWrites(db, [picked]).every(({ type }) => type !== null)) return picked;
   const row = run.executor.server.table.named('scan')!;
-  for (let cursor = '0'; ; ) {
+  for (let cursor = '0'; ;) {
     const [next, ...keys] = bulksOf(
       runWalk(run, { argv: ['scan', cursor, 'count', KEYS_PER_PAGE], row, db }, 2),
     );

@@ -91,7 +91,7 @@ function replyWhole(
   isText: boolean,
 ): void {
   const { reply } = command;
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const { length } = reply;
     isDone = slices.next().done === true;
     meter?.take(REPLY_COPIES * (reply.length - length));

@@ -128,7 +128,7 @@ export class ChangeSetEncoder implements CommandSink {
       this.db = change.db;
       if ('argv' in change) this.writeCommand(change);
       else if (change.db === QUEUE_DB) this.writeProgress(change);
-      else for (const steps = this.writeRecord(change); steps?.next().done === false; ) yield;
+      else for (const steps = this.writeRecord(change); steps?.next().done === false;) yield;
       if (++this.place % CHANGES_AT_ONCE === 0) yield;
     }
   }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { globMatch, globTexts } from './glob.js';
 
@@ -37,11 +37,11 @@ it('takes no exponential time', () => {
   expect(globMatch(`${'a*'.repeat(5000)}b`, 'a'.repeat(10_000))).toBe(false);
 });
 
-it('every match of a pattern contains its texts', () => {
+it('every match of a pattern contains its texts', async () => {
   expect(globTexts('a?b\\*c*de[fg]h')).toEqual(['b*c', 'de', 'a']);
   const bytes = [...'ab*?[]^\\'];
   const names = ['', ...bytes].flatMap((first) => bytes.map((second) => first + second));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...bytes), maxLength: 5 }), (pattern) =>
       names.every(
         (name) => !globMatch(pattern, name) || globTexts(pattern).every((text) => name.includes(text)),

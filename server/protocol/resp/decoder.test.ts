@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 import type { DecoderLimits } from './limits.js';
@@ -252,7 +252,7 @@ describe.each(ORACLES)('against $name', { tags: ['redis'] }, ({ program }) => {
 
   it('generated streams', async () => {
     await fc.assert(
-      fc.asyncProperty(stream.filter(judges), (stream) => expectSame(open, [stream])),
+      fc.property(stream.filter(judges), (stream) => expectSame(open, [stream])),
       { numRuns: 400 },
     );
   });
@@ -263,15 +263,15 @@ describe.each(ORACLES)('against $name', { tags: ['redis'] }, ({ program }) => {
       .array(char, { maxLength: 14 })
       .map((chars) => `EVAL "return ARGV" 0 ${chars.join('')}\r\n`);
     await fc.assert(
-      fc.asyncProperty(line, (line) => expectSame(open, [line])),
+      fc.property(line, (line) => expectSame(open, [line])),
       { numRuns: 400 },
     );
   });
 });
 
 describe('however the stream is cut', () => {
-  it('the result equals that of the uncut stream', () => {
-    fc.assert(
+  it('the result equals that of the uncut stream', async () => {
+    await fc.assert(
       fc.property(stream, places, (stream, places) => {
         const whole = decode([stream]);
         expect(decode(cutAt(stream, places))).toEqual(whole);
@@ -281,11 +281,11 @@ describe('however the stream is cut', () => {
     );
   });
 
-  it('what was encoded comes back', () => {
+  it('what was encoded comes back', async () => {
     const commands = fc.array(fc.array(bytes({ maxLength: 2000 }), { minLength: 1, maxLength: 40 }), {
       maxLength: 6,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(commands, places, (commands, places) => {
         const stream = commands.map(encode).join('');
         expect(decode(cutAt(stream, places))).toEqual({ commands, error: null });
@@ -310,10 +310,10 @@ describe('however the stream is cut', () => {
 });
 
 describe('chunks handed over before the last one was used up', () => {
-  it('are parsed in order, also after keep()', () => {
+  it('are parsed in order, also after keep()', async () => {
     const stream = fc.array(fc.array(bytes(), { minLength: 1, maxLength: 4 }), { maxLength: 6 });
     const steps = fc.array(fc.constantFrom('next', 'push', 'keep'), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(stream, places, steps, (commands, places, steps) => {
         const decoder = new RequestDecoder(redisLimits());
         const pieces = cutAt(commands.map(encode).join(''), places).map((p) => Buffer.from(p, 'latin1'));
@@ -432,10 +432,10 @@ describe('limits', () => {
     expect(decoder.buffered).toBe(2);
   });
 
-  it('never throws on noise, nor holds more than its limits', () => {
+  it('never throws on noise, nor holds more than its limits', async () => {
     const noise = fc.array(fc.oneof(bytes({ maxLength: 300 }), stream), { maxLength: 30 });
     const maxQueryBuffer = 600;
-    fc.assert(
+    await fc.assert(
       fc.property(noise, (pieces) => {
         const decoder = new RequestDecoder(
           redisLimits({ maxQueryBuffer: () => maxQueryBuffer, maxInlineBytes: 200 }),

@@ -1,18 +1,12 @@
-/** Node.js 20 has resizable buffers, but ES2023 does not declare them. */
-const Resizable = ArrayBuffer as unknown as new (
-  bytes: number,
-  options: { maxByteLength: number },
-) => ArrayBuffer & { resize(bytes: number): void };
-
 /**
  * The buffer of one long argument. It grows in place, and `free` returns it to the operating system. An
  * ordinary buffer would be copied as it grows, and would stay in memory until a garbage collection.
  */
 export class LongTokenMemory {
-  private readonly memory: InstanceType<typeof Resizable>;
+  private readonly memory: ArrayBuffer;
 
   constructor(mostBytes: number) {
-    this.memory = new Resizable(0, { maxByteLength: mostBytes });
+    this.memory = new ArrayBuffer(0, { maxByteLength: mostBytes });
   }
 
   /** Grows the buffer to `bytes`, keeping its contents, and returns a view of all of it. */
@@ -24,7 +18,7 @@ export class LongTokenMemory {
   /** Returns the first `length` bytes as strings of `pieceBytes`, and frees each piece's bytes at once. */
   takePieces(length: number, pieceBytes: number): string[] {
     const pieces: string[] = [];
-    for (let end = length; end > 0; ) {
+    for (let end = length; end > 0;) {
       const start = Math.floor((end - 1) / pieceBytes) * pieceBytes;
       pieces.push(Buffer.from(this.memory, start, end - start).toString('latin1'));
       this.memory.resize(start);

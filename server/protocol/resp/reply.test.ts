@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ORACLES, RedisOracle } from './redis-oracle.test-support.js';
 import { type ReplyBytes, ReplyWriter, type RespVersion } from './reply.js';
@@ -135,8 +135,8 @@ describe('large replies', () => {
     return expected;
   }
 
-  it('keep their order, in bounded chunks', () => {
-    fc.assert(
+  it('keep their order, in bounded chunks', async () => {
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 60 }), (sizes) => {
         const reply = new ReplyWriter();
         const expected = write(reply, sizes);
@@ -153,8 +153,8 @@ describe('large replies', () => {
     );
   });
 
-  it('pass through another writer unchanged', () => {
-    fc.assert(
+  it('pass through another writer unchanged', async () => {
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 20 }), fc.array(piece, { maxLength: 20 }), (inner, outer) => {
         const first = new ReplyWriter();
         const second = new ReplyWriter();
@@ -192,9 +192,9 @@ describe('take', () => {
     expect(reply.take()).toBe('');
   });
 
-  it('leaves no line break in an error, which would end it early', () => {
+  it('leaves no line break in an error, which would end it early', async () => {
     const breaks = fc.string({ unit: fc.constantFrom('a', '\r', '\n', ' ') });
-    fc.assert(
+    await fc.assert(
       fc.property(breaks, (text) => {
         expect(join(written(2, (r) => r.error(`ERR ${text}`)))).toMatch(/^-ERR [^\r\n]*\r\n$/);
       }),

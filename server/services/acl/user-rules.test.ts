@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { commandTable } from '../../commands/all.js';
 import { User } from './user.js';
@@ -25,7 +25,7 @@ const CALLS = [
   'sort b get *',
 ];
 
-it('the text of a user gives a user with the same login and rights, whatever the patterns look like', () => {
+it('the text of a user gives a user with the same login and rights, whatever the patterns look like', async () => {
   const denials = ({ rights }: User): unknown[] =>
     CALLS.map((line) => line.split(' ')).map((argv) => rights.denial(table.find(argv)!, argv));
   const readsBack = (rules: string[]): void => {
@@ -41,5 +41,7 @@ it('the text of a user gives a user with the same login and rights, whatever the
     expect(denials(copy)).toEqual(denials(user));
     expect(copy.text).toBe(user.text);
   };
-  fc.assert(fc.property(fc.array(fc.constantFrom(...RULES), { maxLength: 12 }), readsBack), { numRuns: 500 });
+  await fc.assert(fc.property(fc.array(fc.constantFrom(...RULES), { maxLength: 12 }), readsBack), {
+    numRuns: 500,
+  });
 });

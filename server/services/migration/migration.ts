@@ -81,7 +81,7 @@ class Mover {
     const greetings = [...(auth === undefined ? [] : [auth]), ['SELECT', db]];
     for (const error of await this.target.send(greetings)) this.note(error);
     if (this.failure !== null) return this.failure;
-    for (let i = 0; i < keys.length; ) i += await this.moveSome(keys.slice(i, i + KEYS_AT_ONCE));
+    for (let i = 0; i < keys.length;) i += await this.moveSome(keys.slice(i, i + KEYS_AT_ONCE));
     return this.failure ?? '+OK';
   }
 
@@ -93,7 +93,7 @@ class Mover {
     const { copies } = this.wanted;
     const copied: Copied[] = [];
     let count = 0;
-    for (let bytes = 0; count < keys.length && bytes < BYTES_AT_ONCE; ) {
+    for (let bytes = 0; count < keys.length && bytes < BYTES_AT_ONCE;) {
       const one = await this.read(keys[count++]);
       bytes += one?.dump.length ?? 0;
       if (one !== undefined) copied.push(one);

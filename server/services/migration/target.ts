@@ -24,7 +24,7 @@ export class MigrationTarget {
     });
     afterLookup(socket, host, () => socket.setTimeout(timeoutMs));
     // This comes before the link's parser, which would allocate an array of whatever length is announced.
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       this.allowedBytes -= bytes.length;
       if (this.allowedBytes < 0 || /^[*$]/m.test(bytes.latin1Slice())) socket.destroy(new Error(READING));
     });

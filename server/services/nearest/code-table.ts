@@ -88,7 +88,7 @@ export class CodeTable {
       lacking -= block.capacity - block.size;
       if (lacking <= 0) break;
     }
-    for (let total = this.vectors + vectors.length - lacking; lacking > 0; ) {
+    for (let total = this.vectors + vectors.length - lacking; lacking > 0;) {
       const capacity = Block.capacityFor(total, shape);
       bytes += Block.bytesOf(capacity, shape);
       total += capacity;

@@ -13,7 +13,7 @@ it.each([
 
 it('a shortened argument does not keep the whole argument in memory', async () => {
   const external = async () => {
-    await shrinkHeap();
+    shrinkHeap();
     return process.memoryUsage().external;
   };
   const before = await external();

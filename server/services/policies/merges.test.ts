@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { largest, smallest } from './extremes.js';
 import { unionOfArrays } from './json-union.js';
@@ -39,8 +39,8 @@ describe('max and min', () => {
     expect(smallest(values)).toBe(min);
   });
 
-  it('are the same on every node, in whatever order the versions came', () => {
-    fc.assert(
+  it('are the same on every node, in whatever order the versions came', async () => {
+    await fc.assert(
       fc.property(shuffles(fc.array(text, { minLength: 1 })), ([one, other]) => {
         expect(largest(one)).toBe(largest(other));
         expect(smallest(one)).toBe(smallest(other));
@@ -49,8 +49,8 @@ describe('max and min', () => {
     );
   });
 
-  it('of two numbers are the ones that arithmetic says', () => {
-    fc.assert(
+  it('of two numbers are the ones that arithmetic says', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeInteger(), fc.maxSafeInteger(), (a, b) => {
         expect(largest([String(a), String(b)])).toBe(String(Math.max(a, b)));
         expect(smallest([String(a), String(b)])).toBe(String(Math.min(a, b)));
@@ -81,10 +81,10 @@ describe('the union of JSON arrays', () => {
     },
   );
 
-  it('holds what any of them holds, as JSON.parse reads it, and nothing else', () => {
+  it('holds what any of them holds, as JSON.parse reads it, and nothing else', async () => {
     const value = fc.json({ maxDepth: 3 });
     const array = fc.array(value, { maxLength: 6 }).map((all) => `[ ${all.join(' ,\n')} ]`);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(array, { minLength: 1, maxLength: 5 }), (arrays) => {
         const union: unknown[] = JSON.parse(unionOfArrays(arrays)!);
         const texts = union.map((one) => JSON.stringify(one));

@@ -55,7 +55,7 @@ function* addLinks(
     });
     return named;
   }
-  for (let cursor: number | undefined; cursor !== 0 && found.length < most; ) {
+  for (let cursor: number | undefined; cursor !== 0 && found.length < most;) {
     const [next, keys]: Page = yield* scanPage(walks, db, cursor ?? 0, { type: kind.number });
     cursor = next;
     const far = [...(yield* read(keys, links!.targetsOf))].flatMap(([from, targets]) =>

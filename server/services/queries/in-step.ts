@@ -51,7 +51,7 @@ export class StepLookups {
     const { world } = this;
     const { clock, node } = world;
     let majorityMs = clock.elapsed();
-    for (this.found.delete(name); !this.found.has(name); )
+    for (this.found.delete(name); !this.found.has(name);)
       try {
         const own = yield* lookUp(world, lookup, () => false);
         this.found.set(name, {

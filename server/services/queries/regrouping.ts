@@ -40,7 +40,7 @@ export function findRegrouping(
 
   function* walk(): Task<Regrouping> {
     for (const [db, stored] of survey.databases.entries())
-      for (let cursor: number | undefined; cursor !== 0; ) {
+      for (let cursor: number | undefined; cursor !== 0;) {
         const [next, keys]: Page = yield* scanPage(survey.walks, db, cursor ?? 0);
         cursor = next;
         yield* judge(stored, keys);

@@ -90,7 +90,7 @@ export class Share {
     if (job.opened) yield* wait(job.opened);
     left = new Candidates(lookup, (yield* lookUp(world, lookup, isAbandoned)).now(), changes).now();
     const keys = [...left].sort();
-    for (let at = 0; at < keys.length; )
+    for (let at = 0; at < keys.length;)
       for (const record of yield* moment.read(keys.slice(at, at + KEYS_AT_ONCE))) {
         const key = keys[at++];
         left.delete(key);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CommandError } from '../../protocol/resp/command-error.js';
 import { collectionOf } from './collection-decoder.js';
@@ -51,10 +51,10 @@ it('a score that is not a number is refused', () => {
   expect(collectionOf(value(SORTED_SET_PACKED, ...packedString(listpack.latin1Slice())))).toBe('other');
 });
 
-it('whatever a dump holds, it is a collection, or refused', () => {
+it('whatever a dump holds, it is a collection, or refused', async () => {
   const type = fc.constantFrom(1, 2, 3, 4, 5, 10, 11, 12, 13, 14, 16, 17, 18, 20, 99);
   const bytes = fc.uint8Array({ maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(type, bytes, fc.boolean(), (kind, content, isOneString) => {
       const text = Buffer.from(content);
       const parts = isOneString ? packedString(`\x20\0\0\0\x02\0${text.latin1Slice()}\xff`) : [text];

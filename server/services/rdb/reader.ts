@@ -145,7 +145,7 @@ export class Reader {
   }
 
   *skip(length: number): Reading<void> {
-    for (let left = length; left > 0; ) {
+    for (let left = length; left > 0;) {
       if (this.lacks(1)) yield;
       const some = Math.min(left, this.bytes.length - this.at);
       this.at += some;

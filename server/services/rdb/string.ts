@@ -10,13 +10,13 @@ export const MAX_LZF_GROWTH = 264;
 export function unpackLzf(from: Buffer, length: number): string | undefined {
   const to = Buffer.allocUnsafe(length);
   let at = 0;
-  for (let i = 0; i < from.length; ) {
+  for (let i = 0; i < from.length;) {
     const control = from[i++];
     if (control < 32) {
       const run = control + 1;
       if (i + run > from.length || at + run > length) return undefined;
       // For so few bytes a loop is faster than `copy`.
-      for (const end = at + run; at < end; ) to[at++] = from[i++];
+      for (const end = at + run; at < end;) to[at++] = from[i++];
       continue;
     }
     const count = (control >> 5 === 7 ? 7 + from[i++] : control >> 5) + 2;

@@ -22,7 +22,7 @@ export function librariesOf(dump: string, maxBytes: number): readonly string[] |
     return 'ERR DUMP payload version or checksum are wrong';
   const body = bytes.subarray(0, end - 2);
   const codes: string[] = [];
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     if (body[at] !== LIBRARY) return 'ERR given type is not a function';
     const found = stringAt(body, at + 1, maxBytes);
     if (found === undefined || found === 'too long') return 'ERR failed loading the given functions payload';

@@ -1,7 +1,7 @@
 /** Returns all bulk strings in an encoded RESP reply, at any depth. */
 export function bulksOf(reply: string): string[] {
   const bulks: string[] = [];
-  for (let at = 0; at < reply.length; ) {
+  for (let at = 0; at < reply.length;) {
     const start = reply.indexOf('\r\n', at) + 2;
     if (reply[at] === '$' && reply[at + 1] !== '-') {
       const end = start + Number(reply.slice(at + 1, start - 2));

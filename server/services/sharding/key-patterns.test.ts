@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
 import { keepsTogether } from '../../../cluster/rebalance/index.js';
 import { setSlotPrefixes, slotOf, slotsBy } from '../../../cluster/ring/slot.js';
@@ -44,14 +44,14 @@ it.each([
   expect(prefixesFor(usesOf(uses), given)).toBe(wanted);
 });
 
-it('what prefixes are said to keep together has one slot, and further prefixes do not part it', () => {
+it('what prefixes are said to keep together has one slot, and further prefixes do not part it', async () => {
   const key = fc
     .array(fc.constantFrom('a', 'b', 'ab', '1', ':', ':'), { maxLength: 6 })
     .map((all) => all.join(''));
   const group = fc.tuple(key, key, key).map(([start, ...ends]) => ends.map((end) => start + end));
   const groups = fc.array(group, { maxLength: 4 });
   const usesIn = (all: string[][]): { prefix: string }[] => all.map(patternsOf);
-  fc.assert(
+  await fc.assert(
     fc.property(groups, groups, (early, late) => {
       const given = prefixesFor(usesIn(early), '');
       const longer = prefixesFor(usesIn(late), given);

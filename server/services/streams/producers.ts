@@ -105,7 +105,7 @@ export class Producers {
     const { row, elements } = this.stream;
     const { memory } = this;
     const entries = new Map<string, (readonly [name: string, id: string])[]>();
-    for (let at = row.countBefore(PRODUCED), end = row.countBefore(PRODUCED_IDS); at < end; ) {
+    for (let at = row.countBefore(PRODUCED), end = row.countBefore(PRODUCED_IDS); at < end;) {
       const producer = groupIn(row.nameAt(at)!);
       const prefix = ofGroup(PRODUCED, producer);
       const next = row.countBefore(behind(prefix));

@@ -151,7 +151,7 @@ function* portions<T>(
   isBackwards: boolean,
   slice: (from: number, to: number) => readonly T[],
 ): Iterable<T> {
-  for (let done = 0; done < end - start; ) {
+  for (let done = 0; done < end - start;) {
     const next = Math.min(end - start, done + Math.min(most, Math.max(32, done)));
     yield* isBackwards ? slice(end - next, end - done).toReversed() : slice(start + done, start + next);
     done = next;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bucketOf, latencyHistogram, percentile, redisBuckets, usecOf } from './latency-histogram.js';
 
@@ -15,8 +15,8 @@ function exact(times: readonly number[], percent: number): number {
 }
 
 describe('the latency histogram', () => {
-  it('records every duration within 3.2 %, in buckets of rising order', () => {
-    fc.assert(
+  it('records every duration within 3.2 %, in buckets of rising order', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 2 ** 31 - 1 }), (usec) => {
         expect(Math.abs(usecOf(bucketOf(usec)) - usec)).toBeLessThanOrEqual(usec * 0.032);
         expect(bucketOf(usec)).toBeLessThanOrEqual(bucketOf(usec + 1));
@@ -25,9 +25,9 @@ describe('the latency histogram', () => {
     expect(latencyHistogram()[bucketOf(2 ** 40)]).toBe(0);
   });
 
-  it('gives the percentiles of all times within a few per cent', () => {
+  it('gives the percentiles of all times within a few per cent', async () => {
     const time = fc.integer({ min: 1, max: 10_000_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(time, { minLength: 1 }), fc.constantFrom(50, 99, 99.9), (times, percent) => {
         const right = exact(times, percent);
         expect(Math.abs(percentile(counted(times), percent) - right)).toBeLessThanOrEqual(right * 0.032);

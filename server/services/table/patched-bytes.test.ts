@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { patchedText } from '../../../storage/values/index.js';
 import { UNMETERED } from './elements.js';
@@ -10,9 +10,9 @@ const offset = fc
   .tuple(fc.integer({ min: 1, max: 3 }), fc.integer({ min: -9, max: 2 }))
   .map(([i, by]) => 256 * i + by);
 
-it('reads see the writes, and the patches give the same bytes as a buffer', () => {
+it('reads see the writes, and the patches give the same bytes as a buffer', async () => {
   const write = fc.tuple(offset, fc.nat(4), fc.nat());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: LENGTH, size: 'max' }),
       fc.array(write),

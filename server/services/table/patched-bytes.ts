@@ -50,7 +50,7 @@ export class PatchedBytes {
       let at = Math.max(0, start - base);
       const changed = this.changed.get(index);
       if (changed !== undefined) while (at < to && changed[at] !== byte) at++;
-      else for (const text = this.stored(index); at < to && text.charCodeAt(at) !== byte; ) at++;
+      else for (const text = this.stored(index); at < to && text.charCodeAt(at) !== byte;) at++;
       if (at < to) return base + at;
     }
     return -1;
@@ -99,7 +99,7 @@ export class PatchedBytes {
   }
 
   write(at: number, text: string): void {
-    for (let done = 0; done < text.length; ) {
+    for (let done = 0; done < text.length;) {
       const index = Math.floor((at + done) / this.chunkBytes);
       const within = at + done - index * this.chunkBytes;
       done += this.open(index).latin1Write(text.slice(done, done + this.chunkBytes - within), within);

@@ -1,16 +1,16 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ConfigReader, rewriteConfigFile } from './config-file.js';
 import { parseLine, printLine } from './config-line.js';
 import { printWords, wordsOf } from './words.js';
 
-it("quoted words are read back unchanged from a config line and from a setting's text", () => {
+it("quoted words are read back unchanged from a config line and from a setting's text", async () => {
   const some = ['"', "'", ' ', 'a', '#', '\\', '\n', 'ü', '\u0085', '\u00a0', '\ufffd'];
   const words = fc.array(fc.string({ unit: fc.constantFrom(...some) }));
-  fc.assert(
+  await fc.assert(
     fc.property(words, (all) => {
       expect(parseLine(printLine('user', all), 'here')?.words).toEqual(all);
       expect(wordsOf(printWords(all))).toEqual(all);

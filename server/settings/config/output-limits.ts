@@ -36,7 +36,7 @@ const WRONG_LIMIT = 'Error in hard, soft or soft_seconds setting in buffer limit
 function parse(text: string): OutputLimits {
   const words = text.split(/\s+/).filter((word) => word !== '');
   const limits = { normal: NO_LIMIT, slave: NO_LIMIT, pubsub: NO_LIMIT };
-  for (let at = 0; at < words.length; ) {
+  for (let at = 0; at < words.length;) {
     const size = sizeOf(words[at]);
     if (size !== undefined) {
       limits.normal = { ...NO_LIMIT, hard: size };

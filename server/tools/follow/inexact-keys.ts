@@ -55,7 +55,7 @@ export class InexactKeys {
 
   async save(): Promise<void> {
     const names = this.unsaved.splice(0);
-    for (let at = 0; at < names.length; ) {
+    for (let at = 0; at < names.length;) {
       if (this.text.length >= PAGE_BYTES) [this.page, this.text] = [this.page + 1, ''];
       let { text } = this;
       while (at < names.length && text.length < PAGE_BYTES)

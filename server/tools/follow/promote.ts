@@ -24,7 +24,7 @@ export function promote(options: SwitchOptions): Promise<void> {
 async function endImport({ source, target: address, timeoutMs, say }: SwitchOptions): Promise<void> {
   const target = await Target.open(address);
   await mustBeDead(source);
-  for (const deadline = performance.now() + timeoutMs; ; ) {
+  for (const deadline = performance.now() + timeoutMs; ;) {
     const run = await runningImport(target);
     const objection = await withBookmarks(address, run, say, (bookmarks) => claim(bookmarks, run)).catch(
       async (error) => ((await runningImport(target)) === run ? Promise.reject(error) : STILL_MOVING),

@@ -87,7 +87,7 @@ export class PsyncLink {
       throw new Error(
         `${nameOf(this.address)} did not send the full copy of its data, but answered: ${head.slice(0, 200)}`,
       );
-    for (let left = Number(head.slice(1)); left > 0; ) {
+    for (let left = Number(head.slice(1)); left > 0;) {
       if (this.unread.length === 0) await this.receive();
       const chunk = this.take(left);
       left -= chunk.length;

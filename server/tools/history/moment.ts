@@ -32,7 +32,7 @@ function opened(name: string, bytes: number, untilSecond: number | undefined): S
 }
 
 async function* chunksOf(fd: number, bytes: number): AsyncGenerator<Buffer, void> {
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, bytes - at));
     const { bytesRead } = await readAt(fd, chunk, 0, chunk.length, at);
     if (bytesRead === 0)

@@ -67,7 +67,7 @@ function queryOf({ req }: KeyRequest, method: Method): Record<string, string | u
   const query = req.query();
   checkOptions(method, 'query', query);
   for (const [name, values] of Object.entries(req.queries()))
-    if (values.some((value) => value !== query[name])) bad(`${name} is given twice, with different values`);
+    if (values?.some((value) => value !== query[name])) bad(`${name} is given twice, with different values`);
   return query;
 }
 

@@ -172,7 +172,7 @@ function* piecesOf(
   elements: Elements,
   most = PIECE_ELEMENTS,
 ): Generator<readonly [start: number, piece: Elements]> {
-  for (let start = 0; start < elements.length; ) {
+  for (let start = 0; start < elements.length;) {
     const end = Math.max(start + 1, endOfPiece(elements, start, most));
     yield [start, elements.slice(start, end)];
     start = end;

@@ -41,7 +41,7 @@ export class Spool {
     try {
       const last = this.files.at(-1);
       const file = last !== undefined && last.length < this.fileBytes ? last : this.newFile();
-      for (let at = 0; at < bytes.length; )
+      for (let at = 0; at < bytes.length;)
         at += writeSync(file.fd, bytes, at, bytes.length - at, file.length + at);
       file.length += bytes.length;
     } catch (error) {
@@ -64,7 +64,7 @@ export class Spool {
    * Yields the bytes, and frees the files that it has read. It waits for more bytes until `end` is called.
    */
   async *drain(): AsyncGenerator<Buffer, void> {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       this.assertOpen();
       const [file] = this.files;
       if (file !== undefined && at < file.length) {

@@ -68,7 +68,7 @@ async function copy(
   const ask = (): Promise<readonly Answer[]> => link.pipeline([['KV.BACKUP', 'NEXT']]);
   let checksum: Buffer | undefined;
   let total = 0;
-  for (let asked = ask(); ; ) {
+  for (let asked = ask(); ;) {
     const [answer] = await asked;
     if (answer instanceof Error) throw answer;
     const [text, keys, percent, notes] = answer as unknown as Piece;

@@ -1,5 +1,5 @@
 import '../index.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { chunksOf, makeRecord, patchedText, type Version, visible } from '../../../storage/values/index.js';
 import { WriterTable, writerId } from '../../../storage/values/writers.js';
@@ -42,10 +42,10 @@ function union(...payloads: string[]): Version {
   )!;
 }
 
-it('replicas that add and merge in any order forget no item, and can dump their filters', () => {
+it('replicas that add and merge in any order forget no item, and can dump their filters', async () => {
   const start = fc.constantFrom(blank(4), blank(4, 0.01, 1), blank(8, 0.005), blank(500));
   const step = fc.tuple(fc.nat(2), fc.nat(2), fc.nat(40), fc.boolean());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(start, start, start), fc.array(step), (starts, steps) => {
       const payloads = [...starts];
       const added: string[][] = [[], [], []];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Damage } from '../../services/data-types/index.js';
 import { BytesBench } from '../bytes-bench.test-support.js';
@@ -35,10 +35,10 @@ const command = fc.oneof(
   },
 );
 
-it('a replica ends with the same sketch, however many commands one change stands for', () => {
+it('a replica ends with the same sketch, however many commands one change stands for', async () => {
   let [edits, restores] = [0, 0];
   const turns = fc.array(fc.array(command, { minLength: 1, maxLength: 5 }), { minLength: 20, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom('20 3', '400 3', '3000 2'), turns, (dimensions, lines) => {
       const source = benchWith(`CMS.INITBYDIM s ${dimensions}`, `CMS.INITBYDIM t ${dimensions}`);
       const replica = benchWith(`CMS.INITBYDIM s ${dimensions}`);

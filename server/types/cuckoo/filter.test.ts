@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { Refusal } from '../../protocol/resp/index.js';
 import { writeKind } from '../../services/change-commands/kinds.js';
@@ -38,18 +38,18 @@ const command = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom('CF.COMPACT f', 'CF.LOADCHUNK f 4 ab') },
 );
 
-it('a made-up item has the fingerprint and the bucket that were asked for', () => {
-  fc.assert(
+it('a made-up item has the fingerprint and the bucket that were asked for', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 255 }), fc.nat(2 ** 29), (fingerprint, bucket) => {
       expect(traceOf(itemWith({ fingerprint, bucket }))).toEqual({ fingerprint, bucket });
     }),
   );
 });
 
-it('a replica ends with the same filter, however many commands one change stands for', () => {
+it('a replica ends with the same filter, however many commands one change stands for', async () => {
   let [edits, rewrites] = [0, 0];
   const turns = fc.array(fc.array(command, { minLength: 1, maxLength: 5 }), { minLength: 20, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(reservation, turns, (reserve, lines) => {
       const [source, replica] = [benchWith(reserve), benchWith(reserve)];
       for (const turn of lines) {

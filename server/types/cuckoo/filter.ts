@@ -82,7 +82,7 @@ export class CuckooFilter {
       for (const one of [bucket, otherBucket(fingerprint, bucket)]) {
         const start = this.startOf(filter, one);
         const end = start + this.shape.bucketSize;
-        for (let at = start - 1; at !== NOWHERE; ) {
+        for (let at = start - 1; at !== NOWHERE;) {
           at = this.bytes.indexOf(fingerprint, at + 1, end);
           if (at !== NOWHERE) count++;
         }

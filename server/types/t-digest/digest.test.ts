@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seeded } from '../../../compat-tests/harness/seeded.js';
 import { patchedText } from '../../../storage/values/index.js';
@@ -28,9 +28,9 @@ function randomValues(count: number): number[] {
   return Array.from({ length: count }, () => below(1_000_000) / 1_000_000);
 }
 
-it('the value does not depend on how its adds were split into commands', () => {
+it('the value does not depend on how its adds were split into commands', async () => {
   const batches = fc.array(fc.array(fc.integer(), { minLength: 1, maxLength: 60, size: 'max' }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 8 }), batches, (compression, all) => {
       const payload = all.reduce(added, payloadOf(blank(compression)));
       expect(payload).toBe(digestOf(compression, all.flat()));
@@ -71,12 +71,12 @@ it('estimates are near the truth, most of all at the ends, also after a merge', 
     }
 });
 
-it('any finite values give a dump that loads, and quantiles between the extremes', () => {
+it('any finite values give a dump that loads, and quantiles between the extremes', async () => {
   const value = fc.oneof(
     fc.double({ noNaN: true, noDefaultInfinity: true }),
     fc.constantFrom(Number.MAX_VALUE, -Number.MAX_VALUE, 1),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 20 }),
       fc.array(value, { minLength: 1, maxLength: 200, size: 'max' }),

@@ -60,7 +60,7 @@ export class SeriesBench {
         keys.set(key, elements.snapshot());
       },
       replyFromText: (_, slices) => {
-        for (this.slices = 1; !slices.next().done; ) this.slices++;
+        for (this.slices = 1; !slices.next().done;) this.slices++;
       },
     };
   }

@@ -101,7 +101,7 @@ export function tailOf(payload: string): Block {
     summary: undefined,
     samples() {
       const samples = noSamples();
-      for (const fields = new Fields(payload); !fields.isAtEnd; ) {
+      for (const fields = new Fields(payload); !fields.isAtEnd;) {
         samples.times.push(fields.time());
         samples.values.push(fields.double());
       }

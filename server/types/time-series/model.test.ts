@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SeriesBench } from './bench.test-support.js';
 import { AGGREGATORS, DUPLICATE_POLICIES } from './choices.js';
@@ -103,7 +103,7 @@ class Twins {
 }
 
 describe('a time series beside a plain model', () => {
-  it('answers every query alike, after late samples and deletions in chunks and tail', () => {
+  it('answers every query alike, after late samples and deletions in chunks and tail', async () => {
     const retentions = fc.oneof(fc.constant(0), fc.constant(0), between(1, 3000));
     const asked = fc.array(queries, { minLength: 8, maxLength: 8 });
     const property = fc.property(bases, retentions, history, asked, (base, retention, all, questions) => {
@@ -147,10 +147,10 @@ describe('a time series beside a plain model', () => {
         twins.expectRows(words, (isReversed ? rows.toReversed() : rows).slice(0, count));
       }
     });
-    fc.assert(property, { numRuns: 150, endOnFailure: true });
+    await fc.assert(property, { numRuns: 150, endOnFailure: true });
   });
 
-  it("keeps each rule's destination equal to the aggregation of its source", () => {
+  it("keeps each rule's destination equal to the aggregation of its source", async () => {
     const rule = fc.record({
       aggregator: fc.oneof(fc.constantFrom(...AGGREGATORS), fc.constant('twa' as const)),
       ...grid,
@@ -181,6 +181,6 @@ describe('a time series beside a plain model', () => {
         );
       });
     });
-    fc.assert(property, { numRuns: 100, endOnFailure: true });
+    await fc.assert(property, { numRuns: 100, endOnFailure: true });
   });
 });

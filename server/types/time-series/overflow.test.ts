@@ -1,5 +1,5 @@
 // An aggregate that a double can hold is right, also if the totals on the way to it overflow.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SeriesBench } from './bench.test-support.js';
 
@@ -25,17 +25,20 @@ function answers(values: readonly number[], aggregator: string, apartMs: number)
   ].flatMap((words) => valuesIn(bench.run(words)));
 }
 
-it.each(AGGREGATORS)('%s of huge values is that of small ones, in queries and in rules', (aggregator) => {
-  const values = fc.array(fc.integer({ min: -1023, max: 1023 }), { minLength: 1, maxLength: 12 });
-  fc.assert(
-    fc.property(values, fc.constantFrom(1, 1000, 2 ** 40), (small, apartMs) => {
-      const due = answers(small, aggregator, apartMs).map((value) => value * FACTOR);
-      const huge = small.map((value) => value * FACTOR);
-      expect(due.length).toBeGreaterThan(3);
-      expect(answers(huge, aggregator, apartMs)).toEqual(due);
-    }),
-  );
-});
+it.each(AGGREGATORS)(
+  '%s of huge values is that of small ones, in queries and in rules',
+  async (aggregator) => {
+    const values = fc.array(fc.integer({ min: -1023, max: 1023 }), { minLength: 1, maxLength: 12 });
+    await fc.assert(
+      fc.property(values, fc.constantFrom(1, 1000, 2 ** 40), (small, apartMs) => {
+        const due = answers(small, aggregator, apartMs).map((value) => value * FACTOR);
+        const huge = small.map((value) => value * FACTOR);
+        expect(due.length).toBeGreaterThan(3);
+        expect(answers(huge, aggregator, apartMs)).toEqual(due);
+      }),
+    );
+  },
+);
 
 it('a variance is finite if only the sum of its squares overflows', () => {
   const values = [0, 2 ** 512, 0, 2 ** 512];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { normalized } from '../../protocol/formats/index.js';
 import { encodeChunk } from './block.js';
@@ -10,7 +10,7 @@ function bytesPerSample(timeAt: (i: number) => number, valueAt: (i: number) => n
 }
 
 describe('a packed chunk', () => {
-  it('gives back every time and every bit of a value', () => {
+  it('gives back every time and every bit of a value', async () => {
     const times = fc.oneof(fc.bigInt(0n, 2n ** 63n - 1n), fc.bigInt(0n, 2n ** 34n)).map(normalized);
     const decimals = fc
       .integer({ min: 0, max: 10 })
@@ -30,7 +30,7 @@ describe('a packed chunk', () => {
       const samples = { times: pairs.map(([time]) => time), values: pairs.map(([, value]) => value) };
       expect(unpacked(`head${packed(samples)}`, 4, pairs.length)).toEqual(samples);
     });
-    fc.assert(property, { numRuns: 150 });
+    await fc.assert(property, { numRuns: 150 });
   });
 
   it('takes few bytes for what people measure', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Random } from '../../../cluster/environment.js';
 import { seeded } from '../../../compat-tests/harness/seeded.js';
@@ -25,13 +25,13 @@ const blank = (shape: Shape): Sketch => new Sketch('', UNMETERED, shape);
 const saved = (sketch: Sketch, before = ''): string => patchedText(before, sketch.patches(), sketch.length);
 
 describe('the heap', () => {
-  it('keeps the heaviest items, and finds exactly those, whatever their lengths', () => {
+  it('keeps the heaviest items, and finds exactly those, whatever their lengths', async () => {
     const adds = fc.array(fc.tuple(fc.nat(30), fc.integer({ min: 1, max: 5 })), {
       minLength: 100,
       maxLength: 200,
     });
     const nameOf = (n: number): string => `\0${n}`.repeat(n);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 12 }), adds, (k, steps) => {
         let payload = saved(blank({ k, width: 200, depth: 3, decay: 1 }));
         const [kept, totals] = [new Map<string, number>(), new Map<string, number>()];

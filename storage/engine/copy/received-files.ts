@@ -61,7 +61,7 @@ export class ReceivedFiles {
   async write(index: number, at: number, piece: Buffer): Promise<void> {
     const { name, bytes } = this.files[index];
     this.writing ??= await open(join(this.folder, name + UNFINISHED), 'w+');
-    for (let from = 0; from < piece.length; )
+    for (let from = 0; from < piece.length;)
       from += (await this.writing.write(piece, from, piece.length - from, at + from)).bytesWritten;
     this.unsyncedBytes += piece.length;
     if (at + piece.length < bytes) return this.syncSome(this.writing);

@@ -84,7 +84,7 @@ export function sequencesOf({ fragments }: LogRecord): readonly [own: number, ne
 
 /** Yields the rows of a batch. A deletion has no value. */
 export function* rowsOf({ fragments }: LogRecord): Generator<readonly [Buffer, Buffer | undefined]> {
-  for (const rows = new Cursor(Buffer.concat(fragments), BATCH_HEADER_BYTES); !rows.isOver; ) {
+  for (const rows = new Cursor(Buffer.concat(fragments), BATCH_HEADER_BYTES); !rows.isOver;) {
     const isPut = rows.varint() === PUT;
     yield [rows.take(), isPut ? rows.take() : undefined];
   }

@@ -10,7 +10,7 @@ const SHORT_LITERAL_BYTES = 60;
 export function expandSnappy(packed: Buffer): Buffer {
   const cursor = new Cursor(packed);
   const out = Buffer.alloc(cursor.varint());
-  for (let at = 0; at < out.length; ) {
+  for (let at = 0; at < out.length;) {
     const tag = cursor.fixed(1);
     const kind = tag & 3;
     let length = kind === NEAR_COPY ? ((tag >> 2) & 7) + 4 : (tag >> 2) + 1;

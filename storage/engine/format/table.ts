@@ -95,7 +95,7 @@ function handlesIn(index: Cursor): Handle[] {
 function entriesOf(file: number, handle: Handle): Map<string, Cursor> {
   const entries = new Map<string, Cursor>();
   const block = blockAt(file, handle, MOST_METADATA_BYTES);
-  for (let name = ''; !block.isOver; ) {
+  for (let name = ''; !block.isOver;) {
     const [shared, own, valueBytes] = [block.varint(), block.varint(), block.varint()];
     name = name.slice(0, shared) + block.take(own).latin1Slice();
     entries.set(name, new Cursor(block.take(valueBytes)));

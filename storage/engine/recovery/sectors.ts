@@ -10,7 +10,7 @@ export function hasBlankSector(
   to: number,
   read: (at: number, length: number) => Buffer,
 ): boolean {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const length = SECTOR_BYTES - (at % SECTOR_BYTES);
     if (read(at, length).every((byte) => byte === 0)) return true;
     at += length;

@@ -53,7 +53,7 @@ export class Ballast {
     const file = await open(this.path, 'a', 0o600);
     try {
       const piece = noise(PIECE_BYTES);
-      for (let { size } = await file.stat(); size < this.wantedBytes; ) {
+      for (let { size } = await file.stat(); size < this.wantedBytes;) {
         size += (await file.write(piece, 0, Math.min(PIECE_BYTES, this.wantedBytes - size))).bytesWritten;
         // One long sync by the system would hold up those of the commit log.
         await file.datasync();

@@ -161,7 +161,7 @@ export class SplittingEngine implements StorageEngine {
   private async writeParts(value: Buffer): Promise<SplitRow> {
     const row = new SplitRow(this.nextId++, value.length, this.sizes.partBytes);
     this.unused.set(row, 0);
-    for (let at = 0; at < value.length; ) {
+    for (let at = 0; at < value.length;) {
       const batch = this.database.batch();
       if (at === 0) batch.put(row.directoryKey, row.encode());
       for (const key of row.partKeys(at, PARTS_AT_ONCE)) {

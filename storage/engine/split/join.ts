@@ -16,7 +16,7 @@ function* joining(values: Values): Generator<Buffer[], Error | null, Values> {
     if (!isReference(value)) continue;
     const row = SplitRow.of(value);
     const whole = takeBuffer(row.length).subarray(0, row.length);
-    for (let at = 0; at < row.length; )
+    for (let at = 0; at < row.length;)
       for (const part of yield row.partKeys(at, PARTS_AT_ONCE)) {
         if (part?.length !== Math.min(row.partBytes, row.length - at))
           return new Error('Corruption: a part of a long row is missing');

@@ -60,7 +60,7 @@ export class KeyFilter {
 
   /** Loads the output of `save` into an empty filter. Returns false if the data is malformed. */
   restore(saved: Buffer): boolean {
-    for (let at = 0; at < saved.length; ) {
+    for (let at = 0; at < saved.length;) {
       const room = FIRST_KEYS * GROWTH ** this.layers.length;
       const words = new Int32Array((room * BITS_PER_KEY) / 32);
       const end = at + 4 + words.byteLength;

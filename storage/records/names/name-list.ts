@@ -39,7 +39,7 @@ export class NameList {
 
   /** Fills the gaps from `from` to before `to`. `names` are all names of that range, in order. */
   cover(from: number, to: number, names: readonly ListedName[]): void {
-    for (let cursor = from, next = 0; cursor < to; ) {
+    for (let cursor = from, next = 0; cursor < to;) {
       const index = this.indexOf(cursor);
       let end = Math.min(to, this.blocks.at(index)?.from ?? to);
       if (end <= cursor) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeCounter, FROM_NOTHING } from '../counter.js';
 import type { Version } from '../record.js';
@@ -25,8 +25,8 @@ const element: fc.Arbitrary<Version> = fc.record({
   stamps: fc.option(fc.record({ begunAt: hlc, valueAt: hlc, expirySetAt: hlc }), { nil: undefined }),
 });
 
-it('a collection is decoded as it was encoded', () => {
-  fc.assert(
+it('a collection is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(text, element), { maxLength: 20 }), (elements) => {
       const collection = { context: WRITERS.flatMap((writer) => [writer, 5]), elements: new Map(elements) };
       const encoded = encodeCollection(collection, writers);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { STRING } from '../version-type.js';
 import { LargeElements } from './large-elements.js';
@@ -17,7 +17,7 @@ const step = fc.record({
   isCommitted: fc.boolean(),
 });
 
-it('the summary that each change updates equals the one computed from all elements', () => {
+it('the summary that each change updates equals the one computed from all elements', async () => {
   const property = fc.property(fc.array(step, { size: 'large' }), fc.boolean(), (steps, areByName) => {
     let elements = LargeElements.of([], areByName);
     for (const { written, removed, isCommitted } of steps) {
@@ -30,5 +30,5 @@ it('the summary that each change updates equals the one computed from all elemen
       expect(elements.sum.newest).toBeGreaterThanOrEqual(newest);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 30 });
+  await fc.assert(property, { seed: 1, numRuns: 30 });
 });

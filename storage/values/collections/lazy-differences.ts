@@ -65,5 +65,5 @@ function areEqual(a: TreeItem, b: TreeItem, isEqual: typeof isSame): boolean {
 function open(stack: TreeItem[]): void {
   const node = stack.pop() as BTreeNode<Place, Element>;
   const inside: readonly TreeItem[] = node.height === 0 ? itemsOf(node) : childrenOf(node);
-  for (let i = inside.length; i-- > 0; ) stack.push(inside[i]);
+  for (let i = inside.length; i-- > 0;) stack.push(inside[i]);
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
 import { chunkElement } from '../long-strings/chunked-string.js';
 import { WriterTable } from '../writers.js';
@@ -45,12 +45,12 @@ const contentOf = ({ tree }: LargeElements, start = '') =>
     [...tree].filter(({ name }) => name >= start && name < END).map(({ name, payload }) => [name, payload]),
   );
 
-it('brings a follower to any version, whatever other walks have left half done', () => {
+it('brings a follower to any version, whatever other walks have left half done', async () => {
   Object.assign(NODES, { most: 3, items: 3 });
   const name = fc.string({ unit: fc.constantFrom('a', 'b', 'c', 'e'), maxLength: 3 });
   const edits = fc.array(fc.tuple(name, fc.constantFrom(true, true, false)), { maxLength: 40, size: 'max' });
   const turns = fc.array(fc.nat(), { maxLength: 80, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(), edits), { minLength: 1 }), turns, name, (all, order, start) => {
       const versions = [EMPTY];
       for (const [base, some] of all) versions.push(edited(versions[base % versions.length], some));

@@ -212,7 +212,7 @@ export class PendingRange {
   private tallyOf(subtree: Subtree): Tally {
     const known = this.known(subtree.node);
     if (known !== undefined) return known;
-    for (const counting = this.counted(subtree); ; ) {
+    for (const counting = this.counted(subtree); ;) {
       const step = counting.next();
       if (step.done === true) return step.value;
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SortedTree } from './sorted-tree.js';
 
@@ -75,8 +75,8 @@ function played(
   return tree;
 }
 
-it('a tree behaves like a sorted map, and reports its exact differences from a later version', () => {
-  fc.assert(
+it('a tree behaves like a sorted map, and reports its exact differences from a later version', async () => {
+  await fc.assert(
     fc.property(steps, steps, (first, second) => {
       const twin = new Map<number, number>();
       const before = played(EMPTY, twin, first);

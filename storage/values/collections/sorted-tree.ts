@@ -310,7 +310,7 @@ export function signed<K, E extends K, M>(
 
 function firstStubAt<K, E extends K>(root: BTreeNode<K, E>, index: number): BTreeNode<K, E> | undefined {
   let node = root;
-  for (let left = index; node.parts !== undefined && node.height > 0; ) {
+  for (let left = index; node.parts !== undefined && node.height > 0;) {
     const children: Children<K, E> = childrenIn(node);
     let i = 0;
     while (left >= children.sizes[i]) left -= children.sizes[i++];
@@ -346,7 +346,7 @@ function collect<K, E extends K>(node: BTreeNode<K, E>, start: number, end: numb
   let before = 0;
   while (before + sizes[first] <= start) before += sizes[first++];
   let behind = first;
-  for (let at = before; at < end && behind < sizes.length; ) at += sizes[behind++];
+  for (let at = before; at < end && behind < sizes.length;) at += sizes[behind++];
   const wanted = children.slice(first, behind);
   for (let i = 0; i < wanted.length; before += wanted[i++].size) {
     readAhead(wanted, i, wanted.length);

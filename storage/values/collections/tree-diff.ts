@@ -125,7 +125,7 @@ export class TreeDiff<K, E extends K> {
   }
 
   private ofItems(old: readonly E[], young: readonly E[]): void {
-    for (let i = 0, j = 0; i < old.length || j < young.length; ) {
+    for (let i = 0, j = 0; i < old.length || j < young.length;) {
       if (old[i] === young[j]) {
         i++;
         j++;

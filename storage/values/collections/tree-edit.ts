@@ -61,7 +61,7 @@ export interface Order<K, E extends K> {
 export function childFor<K, E extends K>(children: Children<K, E>, key: K, order: Order<K, E>): number {
   let low = 0;
   let high = children.length - 1;
-  for (let middle = Math.max(1, children.hint); low < high; ) {
+  for (let middle = Math.max(1, children.hint); low < high;) {
     if (order.compare(children.keyAt(middle), key) <= 0) low = middle;
     else high = middle - 1;
     middle = low === children.hint && low === middle ? low + 1 : (low + high + 1) >> 1;
@@ -79,7 +79,7 @@ export function firstFrom<K, E extends K>(
   const hint = isPacked(items) ? items.hint : -1;
   let low = 0;
   let high = items.length;
-  for (let middle = hint < 0 || hint >= high ? high >> 1 : hint; low < high; ) {
+  for (let middle = hint < 0 || hint >= high ? high >> 1 : hint; low < high;) {
     const comparison = order.compare(keyIn(items, middle), key);
     if (comparison === 0) low = high = middle;
     else if (comparison < 0) low = middle + 1;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
 import { chunkedVersion, chunksOf } from '../collections/collection-version.js';
 import { CORRUPT, decodeRecord, encodedBytes, encodeRecord, makeRecord } from '../record.js';
@@ -13,9 +13,9 @@ const patches = fc.array(fc.tuple(fc.nat(60), bytes), { maxLength: 3 });
 
 afterEach(() => void Object.assign(CHUNKS, USUAL));
 
-it('patches and slices give what they give on a plain string', () => {
+it('patches and slices give what they give on a plain string', async () => {
   CHUNKS.bytes = 4;
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.array(patches), fc.nat(90), fc.nat(90), (first, edits, start, end) => {
       let text = first;
       let chunks = ChunkedString.of(first, { writer: A, hlc: 2 });

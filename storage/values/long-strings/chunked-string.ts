@@ -122,7 +122,7 @@ export class ChunkedString {
     const length = Math.max(least, this.length);
     const chunks = new Map<number, string>();
     for (const [offset, bytes] of patches)
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const index = this.indexAt(offset + at);
         const within = offset + at - index * this.chunkBytes;
         const part = bytes.slice(at, at + this.chunkBytes - within);

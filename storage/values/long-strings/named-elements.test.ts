@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
 import { NODES } from '../collections/tree-edit.js';
 import { STRING } from '../version-type.js';
@@ -47,9 +47,9 @@ function played(all: readonly Step[], first: NamedElements, model: Model): Named
   return elements;
 }
 
-it('reads give what they give on a sorted map, whichever edits are stored yet', () => {
+it('reads give what they give on a sorted map, whichever edits are stored yet', async () => {
   Object.assign(NODES, { most: 3, items: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, name, end, (all, from, before) => {
       const model: Model = new Map();
       const elements = played(all, new NamedElements(), model);
@@ -63,9 +63,9 @@ it('reads give what they give on a sorted map, whichever edits are stored yet', 
   );
 });
 
-it('the changes between two versions are the elements that differ', () => {
+it('the changes between two versions are the elements that differ', async () => {
   Object.assign(NODES, { most: 3, items: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, steps, fc.boolean(), (early, late, arePaged) => {
       const model: Model = new Map();
       const pages: Step[] = arePaged ? [['page']] : [];
@@ -81,8 +81,8 @@ it('the changes between two versions are the elements that differ', () => {
   );
 });
 
-it('the chunks read as the string of the elements, and can become any other such string', () => {
-  fc.assert(
+it('the chunks read as the string of the elements, and can become any other such string', async () => {
+  await fc.assert(
     fc.property(steps, steps, fc.nat(400), fc.nat(400), (some, others, start, upTo) => {
       const [text, other] = [some, others].map((all) =>
         played(all, new NamedElements(), new Map()).toPayload(),

@@ -184,7 +184,7 @@ export class NamedElements {
     for (const element of this.storedIn(from, before, isBackwards)) {
       const { name } = element;
       let isReplaced = false;
-      for (let edit = edits.at(-1); edit && (isBackwards ? edit.name >= name : edit.name <= name); ) {
+      for (let edit = edits.at(-1); edit && (isBackwards ? edit.name >= name : edit.name <= name);) {
         isReplaced = edit.name === name;
         if (edit.payload !== undefined) yield edit as NamedElement;
         edits.pop();
@@ -229,7 +229,7 @@ export class NamedElements {
     const { edits } = this;
     if (name === undefined) return edits.length;
     let low = 0;
-    for (let high = edits.length; low < high; ) {
+    for (let high = edits.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (edits[middle].name < name) low = middle + 1;
       else high = middle;

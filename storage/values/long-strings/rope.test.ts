@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { chunkedVersion, chunksOf } from '../collections/collection-version.js';
 import { NODES } from '../index.js';
@@ -24,7 +24,7 @@ afterEach(() => {
   Object.assign(NODES, USUAL[1]);
 });
 
-it('splices and slices give what they give on a plain string', () => {
+it('splices and slices give what they give on a plain string', async () => {
   const length = fc.oneof(fc.nat(3), fc.nat(1500));
   const splices = fc.array(fc.tuple(fc.oneof(fc.nat(4000), fc.constantFrom(0, 1e6)), length, length), {
     maxLength: 30,
@@ -48,7 +48,7 @@ it('splices and slices give what they give on a plain string', () => {
     const lengths = [...rope.elements.tree].map(({ payload }) => payload.length);
     expect(lengths.filter((bytes) => bytes < 128 || bytes > 256)).toEqual([]);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 it.each([

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Element } from '../collections/element.js';
 import type { Patch } from '../collections/tree-nodes.js';
@@ -44,7 +44,7 @@ function rowOf(leaf: Leaf): Buffer {
   return Buffer.from(codec.out.end(0));
 }
 
-it('a packed leaf is spliced as an array is, and its page with its patch gives the same leaf', () => {
+it('a packed leaf is spliced as an array is, and its page with its patch gives the same leaf', async () => {
   let patches = 0;
   const property = fc.property(fc.array(element, { minLength: 1 }), fc.array(splice), (first, splices) => {
     let twin = first;
@@ -75,6 +75,6 @@ it('a packed leaf is spliced as an array is, and its page with its patch gives t
     const read = PackedLeaf.read(PageReader.of(rowOf(leaf), 0, writers)!, twin.length, 0, codec);
     expect(read.slice()).toEqual(twin);
   });
-  fc.assert(property);
+  await fc.assert(property);
   expect(patches).toBeGreaterThan(50);
 });

@@ -103,7 +103,7 @@ export class PackedLeaf<K, E extends K> extends PackedEntries<K, E> implements P
     const entries: (number | string)[] = [];
     for (let i = 0; i < size; i++) entries.push(i);
     const { edits, named } = patch;
-    for (const edit = PageReader.over(patch, edits, named, 0); edit.at < edits.length; ) {
+    for (const edit = PageReader.over(patch, edits, named, 0); edit.at < edits.length;) {
       const [index, removed, item] = [edit.count(), edit.count(), edit.text()];
       if (item === '') entries.splice(index, removed);
       else entries.splice(index, removed, item);
@@ -254,7 +254,7 @@ export class PackedLeaf<K, E extends K> extends PackedEntries<K, E> implements P
 /** Finds by bisection the length of the longest prefix, up to `most`, for which `areGood` holds. */
 function longest(most: number, areGood: (from: number, to: number) => boolean): number {
   let low = 0;
-  for (let high = most; low < high; ) {
+  for (let high = most; low < high;) {
     const middle = (low + high + 1) >> 1;
     if (areGood(low, middle)) low = middle;
     else high = middle - 1;

@@ -268,7 +268,7 @@ describe('while slots move', () => {
 /** The frame without its messages of these types. */
 function without(types: readonly number[], frame: Buffer): Buffer {
   const kept: Buffer[] = [];
-  for (let at = 0; at < frame.length; ) {
+  for (let at = 0; at < frame.length;) {
     const end = at + LENGTH_BYTES + frame.readUInt32BE(at);
     if (!types.includes(frame[at + LENGTH_BYTES])) kept.push(frame.subarray(at, end));
     at = end;

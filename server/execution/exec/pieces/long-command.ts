@@ -91,7 +91,7 @@ export class LongCommand extends CommandPieces {
     const ofKeys = (unmeasuredKeys(server.settings.values) >> 1) * row.spec.keys.step;
     const most = Math.min(argv.length, this.at + Math.min(mostArguments, MOST_ARGUMENTS, ofKeys));
     let end = this.at;
-    for (let bytes = 0; end < most && bytes < ENOUGH_BYTES; )
+    for (let bytes = 0; end < most && bytes < ENOUGH_BYTES;)
       for (let i = 0; i < row.spec.keys.step; i++) bytes += argv[end++].length;
     return end;
   }

@@ -89,7 +89,7 @@ export function findConvoy<Shard extends ConvoyShard>(
     return true;
   };
   if (!grow(first)) return undefined;
-  for (let hasGrown = true; hasGrown; ) {
+  for (let hasGrown = true; hasGrown;) {
     hasGrown = false;
     for (const { needs } of shares.values())
       for (const [shard, need] of needs) {

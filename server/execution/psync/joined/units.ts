@@ -73,7 +73,7 @@ export class UnitReader {
   private scan(text: string, start: number): number {
     this.words.length = 0;
     let at = start;
-    for (let left = -1; left !== 0 && at <= text.length; ) {
+    for (let left = -1; left !== 0 && at <= text.length;) {
       const body = text.indexOf('\n', at) + 1;
       if (body === 0) return text.length + 1;
       const number = body - at > LINE_BYTES ? Number.NaN : Number(text.slice(at + 1, body - 2));

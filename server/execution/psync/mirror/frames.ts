@@ -91,7 +91,7 @@ export class FrameSplitter {
   private readonly bytes: Buffer[] = [];
 
   *take(piece: string): Iterable<[Frame, Buffer[]]> {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       if (this.frame === undefined) {
         const end = piece.indexOf('\n', at);
         this.line += piece.slice(at, end === -1 ? undefined : end);

@@ -89,7 +89,7 @@ class CommandParser implements Parser<LoggedCommand> {
       const count = lengthIn(yield* reader.line(LENGTH_LINE_BYTES));
       if (count === 0) throw new Damage('the command there has no name');
       const argv: string[] = [];
-      for (let held = 0; argv.length < count; ) {
+      for (let held = 0; argv.length < count;) {
         if ((yield* reader.byte()) !== 0x24)
           throw new Damage('an argument of the command there has no length');
         const length = lengthIn(yield* reader.line(LENGTH_LINE_BYTES));

@@ -71,7 +71,7 @@ function fill<Item>(
   items: Reading<void, Item>,
   parser: Parser<Item>,
 ): 'full' | 'waits' | 'done' {
-  for (let size = 0; size < BATCH_BYTES; ) {
+  for (let size = 0; size < BATCH_BYTES;) {
     const { done, value } = items.next();
     if (done) return 'done';
     if (value === undefined) return 'waits';

@@ -247,7 +247,7 @@ export class RdbParser implements Parser<RdbItem> {
     const data = new ModuleData([]);
     const isOneSided = typeOfKind(kind).links?.oneSidedEncodings.includes(type.version);
     const pieces = piecesIn(data, kind, type.version, reader, this.key!);
-    for (let isFirst = true, hasEnded = false; ; ) {
+    for (let isFirst = true, hasEnded = false; ;) {
       const step = reader.isTooLarge ? this.tooLarge(type.name) : this.stepOf(pieces, type.name);
       if ('reason' in step) {
         if (!hasEnded) yield* skipModuleData(reader);

@@ -210,7 +210,7 @@ export class JsonDecoding {
   private string(): Token {
     const { at, text } = this;
     let value = '';
-    for (this.at++; ; ) {
+    for (this.at++; ;) {
       this.state.step();
       value += this.match(PLAIN) ?? '';
       const char = text[this.at];

@@ -295,7 +295,7 @@ function countEntries({ api }: LuaState, L: Pointer): number {
 function beginList(state: LuaState, L: Pointer, reply: ReplyWriter): PushNext {
   const { api } = state;
   let count = 0;
-  for (let isThere = true; isThere; ) {
+  for (let isThere = true; isThere;) {
     api.lua_rawgeti(L, -1, count + 1);
     isThere = api.lua_type(L, -1) !== LuaType.nil;
     state.pop(L);

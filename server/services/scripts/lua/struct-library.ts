@@ -101,7 +101,7 @@ export function structLibrary(state: LuaState): Library {
 function* fieldsOf(state: LuaState, L: Pointer, format: string): Generator<Field> {
   let isLittle = true;
   let alignment = 1;
-  for (let at = 0; at < format.length && format[at] !== '\0'; ) {
+  for (let at = 0; at < format.length && format[at] !== '\0';) {
     const type = format[at++];
     const digits = /^\d*/.exec('ciI!'.includes(type) ? format.slice(at, at + 20) : '')![0];
     at += digits.length;

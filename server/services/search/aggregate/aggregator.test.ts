@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { handClock } from '../../../../cluster/kit.test-support.js';
 import { parseReply, type Reply } from '../../../../compat-tests/harness/replies.js';
@@ -195,8 +195,8 @@ describe('an aggregation', () => {
     expect(bench.text(`* ${steps}`)).toBe(`1; ${row}`);
   });
 
-  it('gives any page of the sorted rows', () => {
-    fc.assert(
+  it('gives any page of the sorted rows', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(30), { maxLength: 60, size: 'max' }),
         fc.nat(20),
@@ -249,11 +249,11 @@ describe('an aggregation', () => {
       expect(() => upTo(1).ask(`* ${steps}`)).toThrow('for a single row');
   });
 
-  it('gives rows or an error line, whatever its arguments are', () => {
+  it('gives rows or an error line, whatever its arguments are', async () => {
     const pieces =
       `LOAD,LOAD *,LOAD 1 n,GROUPBY 0,GROUPBY 1 @n,GROUPBY 0 REDUCE TOLIST 1 n AS n,REDUCE,SORTBY,SORTBY 1 @n,MAX,LIMIT 1 0,\
 LIMIT 1e30,APPLY split(@about) AS n,APPLY -@n,FILTER @n,AS,WITHCURSOR COUNT 1,0,1,-1,@n`.split(',');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 5 }), (steps) => {
         try {
           expect(shop().text(`* ${steps.join(' ')}`)).toMatch(/^\d/);

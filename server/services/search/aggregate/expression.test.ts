@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CommandError, toWire } from '../../../protocol/resp/index.js';
 import { RowBudget } from './budget.js';
@@ -101,10 +101,10 @@ describe('an expression', () => {
       expect(() => evaluate(opening.repeat(50_000))).toThrow('nested');
   });
 
-  it('has the precedence of JavaScript, apart from negation', () => {
+  it('has the precedence of JavaScript, apart from negation', async () => {
     const operator = fc.constantFrom(...'+ - * < <= > >= == != && ||'.split(' '));
     const pairs = fc.array(fc.tuple(fc.constantFrom('', '-'), fc.nat(3), operator));
-    fc.assert(
+    await fc.assert(
       fc.property(pairs, (terms) => {
         const text = `${terms.flat().join(' ')} 2`;
         const wanted = new Function(`return ${text}`)();
@@ -114,15 +114,15 @@ describe('an expression', () => {
     );
   });
 
-  it('reads back the times that it writes', () => {
-    fc.assert(
+  it('reads back the times that it writes', async () => {
+    await fc.assert(
       fc.property(fc.nat(2 ** 33), fc.constantFrom('%FT%TZ', '%c', '%s', '%C%y %j %r %Z'), (time, format) => {
         expect(evaluate(`parsetime(timefmt(${time}, "${format}"), "${format}")`)).toBe(time);
       }),
     );
   });
 
-  it('gives a value or an error line, whatever its text is', () => {
+  it('gives a value or an error line, whatever its text is', async () => {
     const atom = fc.constantFrom(
       ...'0 -1 .5 1e999 (0/0) NULL @n @s @t @gone $p "" "%s%" "%j" "1,2" split(@s)'.split(' '),
     );
@@ -131,7 +131,7 @@ describe('an expression', () => {
       .map(([name, args]) => `${name}(${args})`);
     const piece = fc.oneof(atom, call, fc.constantFrom(...'()!^%<-,@$\\"\' \0\xff', '==', '&&'));
     let values = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           call,

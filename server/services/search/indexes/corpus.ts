@@ -77,7 +77,7 @@ export class IndexCorpus implements Corpus {
   private *countRows(name: string): Task<number> {
     const { reading } = this;
     let documents = 0;
-    for (const cursor = new Cursor(spanOf(name)); !cursor.isDone; )
+    for (const cursor = new Cursor(spanOf(name)); !cursor.isDone;)
       documents += (yield* reading.rows(cursor, READING.rows)).filter(({ key }) => reading.isOwn(key)).length;
     if (documents > COMMON_DOCUMENTS) {
       const common = CommonTerms.of(reading.set) ?? new CommonTerms();

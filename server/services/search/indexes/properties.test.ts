@@ -1,5 +1,5 @@
 import '../../../types/index.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { UPKEEP_STEP } from '../../../../storage/indexes/derived-upkeep.js';
@@ -281,7 +281,7 @@ class Play {
   }
 }
 
-function forSeeds(run: (play: Play) => void): void {
+function forSeeds(run: (play: Play) => void): Promise<void> {
   const property = fc.property(fc.noBias(fc.nat()), (seed) => {
     const restore = seed % 3 === 0 ? useTinyPages() : undefined;
     try {
@@ -290,11 +290,11 @@ function forSeeds(run: (play: Play) => void): void {
       restore?.();
     }
   });
-  fc.assert(property, { numRuns: Number(INDEX_RUNS), endOnFailure: true });
+  return fc.assert(property, { numRuns: Number(INDEX_RUNS), endOnFailure: true });
 }
 
-it('a search finds what the plain matcher finds, through crashes, flushes, damage and failed commits', () => {
-  forSeeds((play) => {
+it('a search finds what the plain matcher finds, through crashes, flushes, damage and failed commits', async () => {
+  await forSeeds((play) => {
     play.start();
     for (let round = 0; round < 12; round++) {
       play.some(() => play.trouble());
@@ -310,8 +310,8 @@ it('a search finds what the plain matcher finds, through crashes, flushes, damag
   });
 });
 
-it('after any faults an index has the rows and counts of a new one, and dropping it leaves no row', () => {
-  forSeeds((play) => {
+it('after any faults an index has the rows and counts of a new one, and dropping it leaves no row', async () => {
+  await forSeeds((play) => {
     play.start();
     for (let round = 0; round < 25; round++) play.trouble();
     const { bench } = play;
@@ -328,8 +328,8 @@ it('after any faults an index has the rows and counts of a new one, and dropping
   });
 });
 
-it('scores and their order are those of the plain search', () => {
-  forSeeds((play) => {
+it('scores and their order are those of the plain search', async () => {
+  await forSeeds((play) => {
     Object.assign(DERIVING, usual[1]);
     PACKING.rows = Infinity;
     SPLITTING.writeBytes = Infinity;
@@ -351,8 +351,8 @@ it('scores and their order are those of the plain search', () => {
 
 it.each([1, 1e-4, 0])(
   'a search sees the moment of its start, with a share of %d for old records',
-  (share) => {
-    forSeeds((play) => {
+  async (share) => {
+    await forSeeds((play) => {
       READING.oldShare = share;
       play.start();
       const { bench } = play;

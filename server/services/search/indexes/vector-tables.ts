@@ -102,7 +102,7 @@ export class VectorTable implements RowWatcher {
     const count = Math.min(READING.rows, Math.ceil(READ_BYTES / rowBytes));
     const read = (): Task<Entry[]> => startTask(reading.entries(cursor, count, rowBytes));
     try {
-      for (let next: Task<Entry[]> | undefined = read(); next !== undefined; ) {
+      for (let next: Task<Entry[]> | undefined = read(); next !== undefined;) {
         const rows = yield* next;
         const { at } = cursor;
         // The disk's threads read on while this one makes codes.

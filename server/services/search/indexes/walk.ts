@@ -89,7 +89,7 @@ export class Walk {
 
   private *check(candidates: Candidates, remembers: boolean, givesUp = (): boolean => false): Task<void> {
     const isNew = (key: string): boolean => (remembers ? this.remember(this.seen, key) : !this.seen.has(key));
-    for (let count = READING.firstRows; !candidates.isDone && !this.isStopped && !givesUp(); ) {
+    for (let count = READING.firstRows; !candidates.isDone && !this.isStopped && !givesUp();) {
       count = Math.min(READING.rows, 4 * count);
       const keys = yield* candidates.next(count);
       this.isStopped = !(yield* this.reading.documents(keys.filter(isNew), this.visit));

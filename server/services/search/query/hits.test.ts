@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Best } from '../../../../storage/values/index.js';
 import { ReplyWriter } from '../../../protocol/resp/index.js';
@@ -117,9 +117,9 @@ test.each([
   expect(() => hashes.request('*', options)).toThrow(error);
 });
 
-test('Best keeps the first items and hands back all others', () => {
+test('Best keeps the first items and hands back all others', async () => {
   const order = (a: number, b: number): number => a - b;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(30), { size: 'medium' }), fc.nat(12), (items, count) => {
       const best = new Best(count, order);
       const dropped = items.flatMap((item) => best.add(item) ?? []);

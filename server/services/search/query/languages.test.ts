@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toWire } from '../../../protocol/resp/index.js';
 import { LANGUAGES } from './languages.js';
@@ -39,13 +39,13 @@ test('a query with too much Chinese text is refused before it is split', () => {
     expect(() => index.request(query)).toThrow('bytes of Chinese text');
 });
 
-test.each(LANGUAGES)('%s takes any word, and finds it again', (language) => {
+test.each(LANGUAGES)('%s takes any word, and finds it again', async (language) => {
   const letters = fc.array(fc.constantFrom(...'aeinsy1_ßäıσηаяالकोகள்ը学😀'), { minLength: 1 });
   const property = fc.property(letters, (all) => {
     const t = all.join('');
     return new PlainIndex(`LANGUAGE ${language} STOPWORDS 0 SCHEMA t TEXT`, { a: { t } }).found(t) === 'a';
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test.each(['我们喜欢音乐呀', '\\中', '音乐，a\\ b '])(

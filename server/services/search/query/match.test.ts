@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { globMatch } from '../../../protocol/formats/index.js';
 import { fuzzyPattern, wildcardPattern } from './patterns.js';
@@ -14,8 +14,8 @@ function levenshtein(a: string, b: string): number {
   return Math.min(levenshtein(x, y) + Number(a[0] !== b[0]), levenshtein(x, b) + 1, levenshtein(a, y) + 1);
 }
 
-test('words with a slop match if a stretch of that much more length has them all', () => {
-  fc.assert(
+test('words with a slop match if a stretch of that much more length has them all', async () => {
+  await fc.assert(
     fc.property(
       textOf('wxyz', 12),
       textOf('xyz', 3),
@@ -37,8 +37,8 @@ test('words with a slop match if a stretch of that much more length has them all
   );
 });
 
-test('a fuzzy word matches the words within its Levenshtein distance', () => {
-  fc.assert(
+test('a fuzzy word matches the words within its Levenshtein distance', async () => {
+  await fc.assert(
     fc.property(
       textOf('xyz', 6),
       textOf('xyz', 6),
@@ -49,8 +49,8 @@ test('a fuzzy word matches the words within its Levenshtein distance', () => {
   );
 });
 
-test('a wildcard pattern matches ASCII as a glob does', () => {
-  fc.assert(
+test('a wildcard pattern matches ASCII as a glob does', async () => {
+  await fc.assert(
     fc.property(
       textOf('xy*?\\', 5),
       textOf('xy*', 5),

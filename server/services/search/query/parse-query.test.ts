@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CommandError } from '../../../protocol/resp/index.js';
 import { MAX_QUERY_BYTES } from './limits.js';
@@ -161,7 +161,7 @@ test('one token or list of tags can be as long as a query', () => {
   );
 });
 
-test('a damaged query is answered or gets an error reply', () => {
+test('a damaged query is answered or gets an error reply', async () => {
   const queries = fc.constantFrom(...Object.keys({ ...IN_BOTH_DIALECTS, ...IN_DIALECT_2 }));
   const edit = fc.tuple(
     fc.nat(),
@@ -169,7 +169,7 @@ test('a damaged query is answered or gets an error reply', () => {
     fc.oneof(queries, fc.constantFrom('', ...'()[]{}|-~*%$@:;"\'\\=>.1 é\0')),
   );
   const outcomes = { answered: 0, refused: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(
       queries,
       fc.array(edit, { minLength: 1, maxLength: 4 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { toWire } from '../../../protocol/resp/index.js';
 import { type Document, Unsifted } from './document.js';
@@ -32,7 +32,7 @@ function scoreOf(request: SearchRequest, document: Document): number | undefined
   }
 }
 
-test('a sieve gives the hits and scores of the plain split', () => {
+test('a sieve gives the hits and scores of the plain split', async () => {
   const one = fc.constantFrom;
   const word = one(...WORDS);
   const gap = one(' ', ' ', ' ', ',', ',', ', ,', '', '\\', '\\\x01', ' \xff ', '\xc3', '\n');
@@ -78,7 +78,7 @@ test('a sieve gives the hits and scores of the plain split', () => {
       if (plain) hits++;
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 4000 });
+  await fc.assert(property, { seed: 1, numRuns: 4000 });
   expect(hits).toBeGreaterThan(1000);
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CommandError, fromWire, toWire } from '../../../protocol/resp/index.js';
 import { canonicalJson, parseJson } from './canonical.js';
@@ -56,15 +56,15 @@ function expectKept(text: string): void {
   expect(printJson(parseJson(text))).toBe(stored);
 }
 
-it('keeps every value, and stores the text that the printer gives', () => {
+it('keeps every value, and stores the text that the printer gives', async () => {
   const values = fc
     .jsonValue({ stringUnit: 'binary', maxDepth: 3 })
     .map((value) => toWire(JSON.stringify(value, null, 1)));
   const numbers = fc.stringMatching(/^-?(0|[1-9]\d{0,9}\d{0,11})(\.0{0,6}\d{1,10})?(e-?\d\d?)?$/);
-  fc.assert(fc.property(fc.oneof(values, numbers), expectKept), { numRuns: 2000 });
+  await fc.assert(fc.property(fc.oneof(values, numbers), expectKept), { numRuns: 2000 });
 });
 
-it('accepts a damaged text exactly if JSON.parse does', () => {
+it('accepts a damaged text exactly if JSON.parse does', async () => {
   const texts = damaged(documents, [...'{}[]",:\\-+.e0 \n\0\xc3', '\\u00e9', '"a":1,']);
   const check = (text: string): void => {
     try {
@@ -75,12 +75,12 @@ it('accepts a damaged text exactly if JSON.parse does', () => {
     }
     expectKept(text);
   };
-  fc.assert(fc.property(texts, check), { numRuns: 3000 });
+  await fc.assert(fc.property(texts, check), { numRuns: 3000 });
 });
 
-it('indents as JSON.stringify does', () => {
+it('indents as JSON.stringify does', async () => {
   const layout = { indent: '\t', newline: '\n', space: ' ' };
-  fc.assert(
+  await fc.assert(
     fc.property(
       documents,
       (text) => printJson(parseJson(text), { layout }) === JSON.stringify(JSON.parse(text), null, '\t'),

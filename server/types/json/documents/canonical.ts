@@ -214,7 +214,7 @@ class TextChecker {
 
   private string(start: number): number {
     const { bytes } = this;
-    for (let at = start + 1; ; ) {
+    for (let at = start + 1; ;) {
       while (IS_PLAIN[bytes[at]] === 1) at++;
       if (bytes[at] === QUOTE) return at + 1;
       if (bytes[at] < SPACE)

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
 import { splicedText } from '../../../../storage/values/index.js';
 import type { Text } from '../../../services/table/index.js';
@@ -28,41 +28,44 @@ it.each([
   ['short containers', 4096, 64],
   ['long containers and wide objects', 0, 0],
   ['both kinds', 30, 2],
-])('an edit of %s gives the text of the new tree, and leaves the old tree as it was', (_, bytes, members) => {
-  LONG_CONTAINER.aboveBytes = bytes;
-  WIDE_OBJECT.above = members;
-  const how = fc.constantFrom('remove', 'merge', 'set', 'p', 'q', 0, 1, 9);
-  const edits = fc.array(fc.tuple(fc.oneof(paths, fc.constant('$')), documents, how, fc.boolean()), {
-    maxLength: 8,
-    size: 'max',
-  });
-  const property = fc.property(documents, edits, (first, all) => {
-    let [old, text]: [JsonDocument, Text] = [new DocumentCache(0).open(first), first];
-    for (const [path, json, how, isKept] of all) {
-      const [budget, value] = [new Budget(), parseJson(json)];
-      const draft = new Draft(old.root, budget);
-      const matches = selectMatches(parsePath(path).segments, old.root, budget);
-      if (how === 'remove') draft.remove(path === '$' ? [] : matches);
-      else
-        draft.each(matches, (one, match) => {
-          if (how === 'merge') draft.set(match, merged(one, value, budget));
-          else if (how === 'set') draft.set(match, value);
-          else if (typeof how === 'string')
-            one instanceof Map && draft.set({ parent: match, key: how }, value);
-          else if (Array.isArray(one)) draft.set(match, [...one.slice(0, how), value, ...one.slice(how)]);
-        });
-      const next = editedDocument(old, text, draft.root, json.length, budget);
-      expect(whole(next.text)).toBe(printJson(draft.root));
-      expect(splicedText(first, next.text.splice)).toBe(printJson(draft.root));
-      expect(isSameJson(draft.root, parseJson(whole(next.text)), budget)).toBe(true);
-      expect(next.document.treeBytes).toBe(treeBytesOf(whole(next.text)));
-      expect(printJson(old.root)).toBe(whole(text));
-      // A transaction may be dropped, and the next edit then begins from the same tree.
-      if (isKept) [old, text] = [next.document, next.text];
-    }
-  });
-  fc.assert(property, { numRuns: 1000 });
-});
+])(
+  'an edit of %s gives the text of the new tree, and leaves the old tree as it was',
+  async (_, bytes, members) => {
+    LONG_CONTAINER.aboveBytes = bytes;
+    WIDE_OBJECT.above = members;
+    const how = fc.constantFrom('remove', 'merge', 'set', 'p', 'q', 0, 1, 9);
+    const edits = fc.array(fc.tuple(fc.oneof(paths, fc.constant('$')), documents, how, fc.boolean()), {
+      maxLength: 8,
+      size: 'max',
+    });
+    const property = fc.property(documents, edits, (first, all) => {
+      let [old, text]: [JsonDocument, Text] = [new DocumentCache(0).open(first), first];
+      for (const [path, json, how, isKept] of all) {
+        const [budget, value] = [new Budget(), parseJson(json)];
+        const draft = new Draft(old.root, budget);
+        const matches = selectMatches(parsePath(path).segments, old.root, budget);
+        if (how === 'remove') draft.remove(path === '$' ? [] : matches);
+        else
+          draft.each(matches, (one, match) => {
+            if (how === 'merge') draft.set(match, merged(one, value, budget));
+            else if (how === 'set') draft.set(match, value);
+            else if (typeof how === 'string')
+              one instanceof Map && draft.set({ parent: match, key: how }, value);
+            else if (Array.isArray(one)) draft.set(match, [...one.slice(0, how), value, ...one.slice(how)]);
+          });
+        const next = editedDocument(old, text, draft.root, json.length, budget);
+        expect(whole(next.text)).toBe(printJson(draft.root));
+        expect(splicedText(first, next.text.splice)).toBe(printJson(draft.root));
+        expect(isSameJson(draft.root, parseJson(whole(next.text)), budget)).toBe(true);
+        expect(next.document.treeBytes).toBe(treeBytesOf(whole(next.text)));
+        expect(printJson(old.root)).toBe(whole(text));
+        // A transaction may be dropped, and the next edit then begins from the same tree.
+        if (isKept) [old, text] = [next.document, next.text];
+      }
+    });
+    await fc.assert(property, { numRuns: 1000 });
+  },
+);
 
 it.each([
   ['$.n', 'the first member'],

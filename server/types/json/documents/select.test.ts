@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { jsonpath } from 'json-p3';
 import { expect, it } from 'vitest';
 import { CommandError, Refusal, toWire } from '../../../protocol/resp/index.js';
@@ -12,14 +12,14 @@ function select(path: string, text: string): string {
   return printJson(selectValues(parsePath(path), parseJson(text)));
 }
 
-it('selects what json-p3 does, in the same order', () => {
+it('selects what json-p3 does, in the same order', async () => {
   let found = 0;
   const check = (path: string, text: string): void => {
     const wanted = jsonpath.query(path, JSON.parse(text)).values();
     found += Math.sign(wanted.length);
     expect(select(path, text)).toBe(JSON.stringify(wanted));
   };
-  fc.assert(fc.property(paths, documents, check), { numRuns: 3000 });
+  await fc.assert(fc.property(paths, documents, check), { numRuns: 3000 });
   expect(found).toBeGreaterThan(500);
 });
 
@@ -44,7 +44,7 @@ it.each([
   expect(select(toWire(path), toWire(text))).toBe(toWire(wanted));
 });
 
-it('answers a damaged path, or says where it is wrong', () => {
+it('answers a damaged path, or says where it is wrong', async () => {
   const check = (path: string, text: string): void => {
     try {
       select(path, text);
@@ -54,7 +54,7 @@ it('answers a damaged path, or says where it is wrong', () => {
     }
   };
   const pieces = [...'$@.[]()?*:,\'"\\!- \0', '=~', '&&', '9'.repeat(400)];
-  fc.assert(fc.property(damaged(paths, pieces), documents, check), { numRuns: 3000 });
+  await fc.assert(fc.property(damaged(paths, pieces), documents, check), { numRuns: 3000 });
 });
 
 it('does not backtrack in a regular expression', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Few names, so that random paths find something. */
 export const names = fc.constantFrom('a', 'b', 'c');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NamedElements } from '../../../../storage/values/index.js';
 import { type CommandSink, KeyCommands, tryEdit } from '../../../services/data-types/index.js';
@@ -116,13 +116,13 @@ const command = fc.oneof(
   },
 );
 
-it('a replica ends with the same series, whatever commands one change stands for, in any order of keys', () => {
+it('a replica ends with the same series, whatever commands one change stands for, in any order of keys', async () => {
   const turn = fc.tuple(
     fc.array(command, { minLength: 1, maxLength: 4 }),
     fc.shuffledSubarray(KEYS, { minLength: 3 }),
   );
   const counts = new Map<string, number>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...AGGREGATORS),
       fc.array(turn, { minLength: 40, maxLength: 60 }),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NamedElements } from '../../../../storage/values/index.js';
 import { Damage, ModuleData, type Part, toEnd } from '../../../services/data-types/index.js';
@@ -73,7 +73,7 @@ it("a series of Redis is written with Redis's own fields, states and bits", () =
   expect(Math.min(rules, chunks)).toBeGreaterThan(14);
 });
 
-it('any samples come back from both encodings and all chunk sizes', () => {
+it('any samples come back from both encodings and all chunk sizes', async () => {
   const step = fc.oneof(
     fc.constant(10n),
     ...[4, 9, 16, 33, 56].map((bits) => fc.bigInt(1n, 2n ** BigInt(bits))),
@@ -81,7 +81,7 @@ it('any samples come back from both encodings and all chunk sizes', () => {
   const value = fc.oneof(fc.double({ noDefaultInfinity: true }), fc.nat(3), fc.constant(Number.NaN));
   const samples = fc.array(fc.tuple(step, value), { maxLength: 120, size: 'max' });
   const options = fc.tuple(fc.constantFrom('COMPRESSED', 'UNCOMPRESSED'), fc.constantFrom(48, 128, 4096));
-  fc.assert(
+  await fc.assert(
     fc.property(samples, options, fc.boolean(), (steps, [encoding, size], endsLast) => {
       const bench = new SeriesBench();
       bench.run([
@@ -112,10 +112,10 @@ it('any samples come back from both encodings and all chunk sizes', () => {
   );
 });
 
-it('rules go on after a backup as if nothing had happened, and a DUMP has none', () => {
+it('rules go on after a backup as if nothing had happened, and a DUMP has none', async () => {
   const value = fc.oneof(fc.integer({ min: -50, max: 50 }), fc.constant(Number.NaN));
   const samples = fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), value), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(samples, samples, (early, late) => {
       const [stayed, moved] = [new SeriesBench(), new SeriesBench()];
       let time = 0;

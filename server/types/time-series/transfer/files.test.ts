@@ -1,6 +1,6 @@
 // A series as the bytes of a file or a dump.
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NamedElements } from '../../../../storage/values/index.js';
 import {
@@ -85,7 +85,7 @@ it('with any bytes changed, a file and a dump refuse the series or give the same
   const edits = fc.array(fc.tuple(fc.nat(1000), fc.nat(255)), { minLength: 1, maxLength: 3 });
   const seen = { refused: 0, taken: 0 };
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...originals), edits, async ([bench, original], changes) => {
+    fc.property(fc.constantFrom(...originals), edits, async ([bench, original], changes) => {
       const value = Buffer.from(original);
       // The first ten bytes name the type.
       for (const [at, byte] of changes) value[10 + (at % (value.length - 10))] = byte;

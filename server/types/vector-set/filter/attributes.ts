@@ -80,7 +80,7 @@ function afterNumber(json: string, start: number): number {
 /** Counts only the brackets of the opening one's sort. */
 function afterBrackets(json: string, start: number, open: number, close: number): number {
   let depth = 0;
-  for (let at = start; at !== FAILED && at < json.length; ) {
+  for (let at = start; at !== FAILED && at < json.length;) {
     const code = json.charCodeAt(at);
     at = code === QUOTE ? afterString(json, at) : at + 1;
     if (code === open) depth++;

@@ -1,6 +1,6 @@
 // compat-tests/vector-sets/vector-filters.test.ts compares the language with Redis. These are RingKV's own bounds.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Refusal } from '../../../protocol/resp/index.js';
 import { toEnd } from '../../../services/data-types/index.js';
@@ -32,13 +32,13 @@ it('too long an expression, and too much work for one element, are refused', () 
   expect(() => toEnd(filter.matchesInSlices(`{"a":"${'a'.repeat(100_000)}"}`))).toThrow(Refusal);
 });
 
-it('a long text is found within another exactly if it is there', () => {
+it('a long text is found within another exactly if it is there', async () => {
   const runs = (most: number) =>
     fc
       .array(fc.constantFrom(130, 131, 260), { minLength: 1, maxLength: most })
       .map((lengths) => lengths.map((length) => 'a'.repeat(length)).join('b'));
   const filter = compileFilter('.part in .whole');
-  fc.assert(
+  await fc.assert(
     fc.property(runs(4), runs(12), (part, whole) => {
       expect(filter.matches(JSON.stringify({ part, whole }))).toBe(whole.includes(part));
     }),

@@ -77,7 +77,7 @@ it('a long set is read in pieces, of which each is a set', () => {
   const [parts, data, merged] = [written(set), new ModuleData([]), new NamedElements()];
   const steps = codec.readInPieces!(data, 0, CONTEXT);
   const sizes: number[] = [];
-  for (let isDone = false, at = 0; !isDone; ) {
+  for (let isDone = false, at = 0; !isDone;) {
     const { value, done = false } = steps.next();
     isDone = done;
     if (typeof value === 'number') {

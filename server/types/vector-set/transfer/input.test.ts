@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { QUANTIZATIONS } from '../layout.js';
 import { quantize } from '../quantization.js';
@@ -11,27 +11,30 @@ const component = fc.oneof(
   fc.constant(-0),
 );
 
-it.each(QUANTIZATIONS)('an input is found that gives a stored %s vector bit for bit', (quantization) => {
-  const vectors = fc.oneof(
-    ...[3, 12, 300].map((maxLength) => fc.array(component, { minLength: 1, maxLength, size: 'max' })),
-  );
-  fc.assert(
-    fc.property(vectors, fc.constantFrom(1, 0.37, 1e-9, 3e12), (values, scale) => {
-      const stored = quantize(
-        Float32Array.from(values, (value) => value * scale),
-        quantization,
-      );
-      const input = inputFor(stored, {
-        quantization,
-        dimensions: values.length,
-        inputDimensions: 0,
-        links: 16,
-      });
-      expect(input && quantize(input, quantization)).toEqual(stored);
-    }),
-    { numRuns: 1000, endOnFailure: true },
-  );
-});
+it.each(QUANTIZATIONS)(
+  'an input is found that gives a stored %s vector bit for bit',
+  async (quantization) => {
+    const vectors = fc.oneof(
+      ...[3, 12, 300].map((maxLength) => fc.array(component, { minLength: 1, maxLength, size: 'max' })),
+    );
+    await fc.assert(
+      fc.property(vectors, fc.constantFrom(1, 0.37, 1e-9, 3e12), (values, scale) => {
+        const stored = quantize(
+          Float32Array.from(values, (value) => value * scale),
+          quantization,
+        );
+        const input = inputFor(stored, {
+          quantization,
+          dimensions: values.length,
+          inputDimensions: 0,
+          links: 16,
+        });
+        expect(input && quantize(input, quantization)).toEqual(stored);
+      }),
+      { numRuns: 1000, endOnFailure: true },
+    );
+  },
+);
 
 it('none is made up for a vector that no input gives', () => {
   const header = { quantization: 'int8', dimensions: 2, inputDimensions: 0, links: 16 } as const;

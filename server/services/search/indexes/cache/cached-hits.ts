@@ -160,7 +160,7 @@ function addAll(best: Best<number>, numbers: Int32Array): void {
 }
 
 function* keysOf(numbers: Bitmap, keyOf: (number: number) => string): Iterable<readonly string[]> {
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const some = numbers.list(from, READING.rows);
     if (some.length === 0) return;
     yield Array.from(some, keyOf);

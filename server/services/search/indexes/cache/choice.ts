@@ -122,7 +122,7 @@ export class Choice {
 
   /** Waits for the background work. Returns false if the cache has given up. */
   private *caughtUp(index: CachedIndex): Task<boolean> {
-    for (const sweeps = index.catchUp(); ; ) {
+    for (const sweeps = index.catchUp(); ;) {
       const { projections, size, staleCount } = index.table;
       const needed = this.specs.map(({ name }) => projections.get(name));
       if (index.isDropped || needed.includes(undefined) || this.reading.old.view !== undefined) return false;

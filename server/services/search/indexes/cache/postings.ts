@@ -50,7 +50,7 @@ export class Postings extends Projection {
     const copy = new Postings(this.read);
     for (let id = 0; id < this.terms.size; id++) {
       let copied: number | undefined;
-      for (const entries = this.entriesOf(id); entries.next(); ) {
+      for (const entries = this.entriesOf(id); entries.next();) {
         if (numbers[entries.number] < 0) continue;
         copied ??= copy.terms.add(this.terms.at(id));
         copy.append(copied, numbers[entries.number], entries.payload);

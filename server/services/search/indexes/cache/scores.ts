@@ -75,7 +75,7 @@ export class Scores {
   private addTag(sums: Float64Array, entries: Entries, rarity: number, scored: Bitmap | undefined): void {
     const { matches, formula } = this;
     const lengths = textFields(matches.definition).length > 0 ? matches.projection(specs.LENGTHS) : undefined;
-    for (let place = 0; entries.next(); ) {
+    for (let place = 0; entries.next();) {
       place = seek(this.listed, entries.number, place);
       if (this.listed[place] !== entries.number || scored?.has(place)) continue;
       scored?.add(place);
@@ -108,7 +108,7 @@ export class Scores {
   ): void {
     const { formula } = this;
     const lengths = this.matches.projection(specs.LENGTHS);
-    for (let hasMore = entries.next(), place = 0; hasMore; ) {
+    for (let hasMore = entries.next(), place = 0; hasMore;) {
       const { number } = entries;
       let frequency = 0;
       let isFound = false;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ReplyWriter } from '../../../../protocol/resp/index.js';
 import { MAX_EXCERPTED_BYTES } from '../limits.js';
@@ -21,9 +21,9 @@ test.each([
   }
 });
 
-test('a word is marked exactly if the matcher finds it, and nothing else changes', () => {
+test('a word is marked exactly if the matcher finds it, and nothing else changes', async () => {
   const words = fc.array(fc.constantFrom('Run', 'running', 'runs', 'the', 'ran', 'blue'), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(words, fc.constantFrom('run', 'runs', '"runs"', '%run%', '*e'), (all, query) => {
       const due = all.map((word) => (indexOf(word).found(query) ? `[${word}]` : word));
       expect(shownOf(all.join(', '), `~${query}`, 'HIGHLIGHT TAGS [ ]')).toBe(due.join(', '));

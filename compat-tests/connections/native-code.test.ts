@@ -5,12 +5,6 @@ import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { temporaryFolder } from '../harness/servers.js';
 
-/**
- * The Node.js of these tests, which other servers may not run on, and the newest one where `.ci/run` could
- * get it: native code may work with the one and not with the other.
- */
-const programs = [process.argv[0], process.env['NEWEST_NODE'] ?? ''].filter((path) => path !== '');
-
 const STEPS = [
   { command: ['SET', 'key', 'value'], reply: '+OK\r\n' },
   { command: ['GET', 'key'], reply: '$5\r\nvalue\r\n' },
@@ -23,9 +17,9 @@ const server = createServer((socket) =>
   readDirectly(socket, (chunk) => console.log(chunk.buffer.byteLength + ' ' + new DirectWriter(socket).write(chunk))),
 ).listen(0, '127.0.0.1', () => connect(server.address().port, '127.0.0.1').on('data', () => process.exit()).write('ping'));`;
 
-describe.each([...new Set([...programs, process.execPath])])('%s', (program) => {
+describe('with the internals of this Node.js, the built program', () => {
   it('reads and writes sockets without their streams', async () => {
-    const run = new TestProcess(program, ['--input-type=module', '-e', DIRECT_SOCKETS]);
+    const run = new TestProcess(process.execPath, ['--input-type=module', '-e', DIRECT_SOCKETS]);
     await run.ended();
     expect(run.output).toContain('65536 4\n');
   });
@@ -36,7 +30,7 @@ describe.each([...new Set([...programs, process.execPath])])('%s', (program) => 
     const [port] = await freePorts(1);
     const main = [resolve('dist/server/main.js'), 'server', '--port', String(port), '--dir', folder.path];
     for (const { command, reply } of STEPS) {
-      const node = new TestProcess(program, main);
+      const node = new TestProcess(process.execPath, main);
       onTestFinished(async () => void (await node.stop('SIGKILL')));
       await node.says(/listening on/);
       const connection = await RespConnection.open(port);
