@@ -185,7 +185,7 @@ describe.each(LAYOUTS)('on %s', (layout) => {
   it('a command that pauses is logged with the work of all its turns', async () => {
     const { nodes } = cluster;
     await nodes[0].command('CMS.INITBYDIM', 'deep', '20', '100000');
-    const items = Array.from({ length: 200 }, (_, i) => [`e${i}`, '1']).flat();
+    const items = Array.from({ length: 150 }, (_, i) => [`e${i}`, '1']).flat();
     const count = ['CMS.INCRBY', 'deep', ...items];
     const script = ['EVAL', "return redis.call('CMS.INCRBY', KEYS[1], unpack(ARGV))", '1', 'deep', ...items];
     for (const request of [[count], [['MULTI'], count, ['EXEC']], [script]]) {
@@ -195,7 +195,7 @@ describe.each(LAYOUTS)('on %s', (layout) => {
       const name = request.includes(script) ? 'eval' : 'cms.incrby';
       const ran = await sums(nodes, 'commandstats', /^usec$/);
       const waited = await sums(nodes, 'waitstats', /^usec$/);
-      console.log(layout, name, ran, waited);
+      expect(ran[`${name} usec`]).toBeGreaterThan(waited[`${name} usec`]);
     }
   });
 
