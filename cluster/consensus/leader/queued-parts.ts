@@ -19,6 +19,8 @@ export const endsPart = (task: Task): boolean => turnOf(task) !== undefined;
 export class QueuedParts {
   readonly queue: PartQueue;
   private entry: RecordEntry | undefined;
+  /** The queue's key is kept, because a new string must be hashed again for each batch. */
+  private named: (ReturnType<typeof queueKey> & { readonly shards: number }) | undefined;
 
   constructor(
     private readonly register: number,
@@ -32,7 +34,8 @@ export class QueuedParts {
   pin(): RecordEntry | undefined {
     const { shards } = this.world.topology();
     if (shards <= 1) return undefined;
-    const { db, slot, key } = queueKey(this.register, shards);
+    if (shards !== this.named?.shards) this.named = { shards, ...queueKey(this.register, shards) };
+    const { db, slot, key } = this.named;
     this.entry = this.world.store.pin(db, slot, key);
     return this.entry;
   }

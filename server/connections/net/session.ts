@@ -520,7 +520,7 @@ export class Session implements Pipeline, Applicant, Reader {
     if (asStep && executor.node.topology.shards > 1) this.shardPipeline ??= new ShardPipeline(executor);
     if (asStep && this.shardPipeline?.takes(call)) this.shardPipeline.add(call, unreadMs);
     else if (unreadMs === 0) executor.start(call);
-    else executor.node.calls.unread.begin(unreadMs, () => executor.start(call));
+    else executor.node.calls.unread.begin(unreadMs, executor.start.bind(executor, call));
     if ((!call.done || this.weight.isLarge) && countsForAdmission(command))
       admission.reserve(this, entry, this.weight);
     if (call.hasRun || asStep) return;

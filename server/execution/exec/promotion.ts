@@ -72,7 +72,8 @@ export function suitsOneSlot(topology: Topology, call: CommandCall): boolean {
   if (onlyReads && (!serial || hasTransactions(topology))) return false;
   const mayFallBack =
     topology.hasSloppyMajorities && !serial && (!call.isWrite || call.overwrites || call.command.isStaged);
-  if (row.oneKey && !mayFallBack) return true;
+  const hasOneKey = row.oneKey || (row.isScript && argv[2] === '1' && argv.length > 3);
+  if (hasOneKey && !mayFallBack) return true;
   const refs = row.keysOf(argv, db);
   if (refs.length === 0) return false;
   if (!mayFallBack && row.isSplittable && hasTransactions(topology)) return true;

@@ -81,15 +81,21 @@ export class ShardPipeline {
       running.add(call);
       call.now = this.host.server.nowMs();
     }
+    if (this.shard === SEVERAL || this.unreadMs > 0) this.startLate(calls, joinable > alike);
+    else for (const call of calls) this.host.start(call);
+    return true;
+  }
+
+  /** A method of its own, so that the commands of one shard allocate no closure. */
+  private startLate(calls: readonly CommandCall[], isTogether: boolean): void {
     const { host, unreadMs } = this;
     const start = (): void =>
       host.node.calls.unread.begin(unreadMs, () => {
-        if (joinable > alike) this.startTogether(calls);
+        if (isTogether) this.startTogether(calls);
         else for (const call of calls) host.start(call);
       });
     if (this.shard === SEVERAL) readBorrowed(host, calls, start);
     else start();
-    return true;
   }
 
   private shardOf({ command: { row, argv, db } }: CommandCall): number {

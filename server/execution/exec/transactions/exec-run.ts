@@ -174,7 +174,7 @@ export class ExecRun extends AtomicRun {
     const drawn = withFirstKey ? this.needs.draws?.drawn(this.needs.strays > 0) : undefined;
     const sender = senderOf(this.executor.server, this.input.client);
     this.isSigned = sender !== undefined;
-    return encodeExec({ ...this.request, firstKey, drawn, sender });
+    return encodeExec(Object.assign(this.request, { firstKey, drawn, sender }));
   }
 
   answered(text: string): void {
