@@ -1,7 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { temporaryFolder } from '../servers.js';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { cached } from './cache.js';
 
 /** Commits, by the variable that names their build. */
@@ -23,24 +22,18 @@ export function buildOlder(): void {
 export function buildRelease(variable: keyof typeof RELEASES): string | undefined {
   if (process.env[variable] !== undefined) return process.env[variable];
   const commit = RELEASES[variable];
-  const { path, remove } = temporaryFolder();
-  process.on('exit', remove);
-  const archive = join(path, 'sources.tar');
-  if (spawnSync('git', ['archive', '--output', archive, commit]).status !== 0) {
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`]).status !== 0) {
     process.on('exit', () => process.stdout.write(`SKIPPED: upgrades, since the history lacks ${commit}\n`));
     return undefined;
   }
-  execFileSync('tar', ['-xf', archive], { cwd: path });
-  symlinkSync(resolve('node_modules'), join(path, 'node_modules'));
-  // Only `dist` is kept, since a build runs with the libraries of the checkout that tests it.
-  const dist = join(path, 'dist');
-  // The project's own entry is left out, so that a new version number costs no build.
-  const libraries = { ...JSON.parse(readFileSync('package-lock.json', 'utf8')).packages, '': null };
-  const kept = cached(commit + JSON.stringify(libraries), (folder) => {
-    execFileSync('npm', ['run', '--silent', 'build'], { cwd: path, stdio: 'inherit' });
-    cpSync(dist, folder, { recursive: true });
+  // A release gets the libraries of its own lock file, because newer ones need not fit it.
+  const path = cached(`release ${commit}`, (cwd) => {
+    mkdirSync(cwd);
+    execFileSync('git', ['archive', '--output', join(cwd, 'sources.tar'), commit]);
+    execFileSync('tar', ['-xf', 'sources.tar'], { cwd });
+    execFileSync('npm', ['ci', '--silent', '--ignore-scripts', '--no-audit'], { cwd, stdio: 'inherit' });
+    execFileSync('npm', ['run', '--silent', 'build'], { cwd, stdio: 'inherit' });
   });
-  if (!existsSync(dist)) cpSync(kept, dist, { recursive: true });
   process.env[variable] = path;
   return path;
 }
