@@ -26,6 +26,9 @@ export const sortCases: Cases = {
     SORT {k}no BY w* GET x
     SADD {k}s 3 1 2
     SORT {k}s DESC
+    SADD {k}s 12
+    SORT {k}s BY nosort
+    SORT {k}s BY nosort DESC LIMIT 1 2
     ZADD {k}z 1 c 2 a 3 b
     SORT {k}z
     SORT {k}z ALPHA

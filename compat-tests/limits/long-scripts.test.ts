@@ -114,6 +114,16 @@ function testsOn(layout: Layout): void {
     for (const client of theirs) client.close();
   });
 
+  it('an endless script whose commands pause becomes BUSY', async () => {
+    await caller.command('CMS.INITBYDIM', 'deep', '50', '20000');
+    const items = Array.from({ length: 300 }, (_, i) => String(i));
+    const loop = "while true do redis.call('CMS.QUERY', KEYS[1], unpack(ARGV)) end";
+    const end = caller.command('EVAL', loop, '1', 'deep', ...items);
+    await untilBusy(other);
+    expect(await other.command('SCRIPT', 'KILL')).toBe('+OK\r\n');
+    expect(await end).toMatch(/killed/);
+  });
+
   it.each([ENDLESS, "while true do redis.call('ping') end"])(
     'an endless script is logged, and writes nothing if it is killed: %j',
     async (loop) => {

@@ -1,5 +1,5 @@
 import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/values/index.js';
-import { parseScore } from '../../protocol/formats/index.js';
+import { parseInt64, parseScore } from '../../protocol/formats/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { type NewElement, ONE_KEY, storeKeyOf } from '../../services/table/index.js';
@@ -91,7 +91,9 @@ function selected(call: ServerCall, options: SortOptions): readonly string[] | s
     return isDescending ? source.slice(size - end, size - start).toReversed() : source.slice(start, end);
   const elements = source.slice(0, size);
   if (by !== undefined && !isUnsorted && !reach(call, [by], elements)) return ELSEWHERE('BY');
-  const ordered = sorted(call, elements, isUnsorted ? { ...options, by: undefined, isAlpha: true } : options);
+  const isAlpha = isUnsorted && (isKept || elements.some((element) => parseInt64(element) === undefined));
+  const ownOrder = { ...options, by: undefined, isAlpha, isDescending: isKept && isDescending };
+  const ordered = sorted(call, elements, isUnsorted ? ownOrder : options);
   return typeof ordered === 'string' ? ordered : ordered.slice(start, end);
 }
 

@@ -94,6 +94,7 @@ export class LongReplies {
 
   private sendSlice(command: CommandRun): void {
     if (!this.releases.has(command)) return;
+    let hasFailed = false;
     try {
       if (command.client.replyMode === 'on' && !command.writeSlice()) {
         this.sentBytes += command.reply.length;
@@ -107,10 +108,12 @@ export class LongReplies {
       }
       command.reply.take();
       command.reply.error(error.message);
+      command.server.stats.failed(command.reply.errorLine!);
+      hasFailed = true;
     }
     for (const release of this.releases.get(command)!) release();
     this.releases.delete(command);
-    recordRun(command);
+    recordRun(command, hasFailed);
     command.restOfReply = null;
     this.isSending = false;
     this.sent();
@@ -118,6 +121,6 @@ export class LongReplies {
 }
 
 /** The run time of a command with a long reply is known only once its last slice is written. */
-function recordRun(command: CommandRun): void {
-  command.server.stats.ran(command, false, command.client);
+function recordRun(command: CommandRun, hasFailed = false): void {
+  command.server.stats.ran(command, hasFailed, command.client);
 }

@@ -27,6 +27,8 @@ export interface ScriptState {
 
 /** A script that goes on in short turns, while other clients are served. */
 export interface LongScript extends ScriptState {
+  /** False for a transaction that has paused in another command. */
+  readonly isScript: boolean;
   /** The script's SHA-1, or the function's name. */
   readonly name: string;
   /** The peer whose client has sent the script, or undefined for a client of this node. */
@@ -126,7 +128,7 @@ export class LongScripts {
   /** Runs SCRIPT KILL or FUNCTION KILL on this node. Returns an error line, or null on success. */
   kill(isFunction: boolean): string | null {
     const { running } = this;
-    if (running === null) return NOT_BUSY;
+    if (!running?.isScript) return NOT_BUSY;
     return running.isFunction === isFunction ? running.kill(KILLED) : busyLineOf(running);
   }
 

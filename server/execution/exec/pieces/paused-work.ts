@@ -19,8 +19,12 @@ const outcomes = new WeakMap<Suspension, Outcome>();
 
 /** Aborts a handler whose work goes on in later turns. Its operation is suspended, and holds its keys. */
 export class PausedWork extends NotAtHand {
+  /** For how long the work has computed. */
+  readonly spent: { ms: number };
+
   constructor({ server, operation, argv, db, time }: Replying, steps: Steps<unknown>) {
     const suspension = operation!.suspension!;
+    const spent = { ms: FIRST_TURN.ms };
     super((done) => {
       const next = (): void => {
         if (operation!.suspension !== suspension) return;
@@ -28,13 +32,16 @@ export class PausedWork extends NotAtHand {
         if (!suspension.isIntact) return done();
         const begun = server.preciseNow();
         const take = advance(steps);
-        time.ms += server.preciseNow() - begun;
+        const ms = server.preciseNow() - begun;
+        time.ms += ms;
+        spent.ms += ms;
         if (take === undefined) return server.soon(next);
         outcomes.set(suspension, { argv, db, take });
         done();
       };
       server.soon(next);
     });
+    this.spent = spent;
   }
 }
 

@@ -2,6 +2,7 @@ import { NotAtHand, type Operation } from '../../../../cluster/replication/index
 import { Refusal } from '../../../protocol/resp/index.js';
 import type { LongScripts } from '../../../services/scripts/index.js';
 import { type AtomicRun, NeedsRoom } from '../atomic-run.js';
+import { PausedWork } from '../pieces/paused-work.js';
 
 /** The usual length of a long script's turn, in ms. Other clients are served between two turns. */
 const TURN_MS = 8;
@@ -52,6 +53,7 @@ export class ScriptPace {
   }
 
   beginTurn(): void {
+    if (this.lack instanceof PausedWork) this.redisMs += this.lack.spent.ms / COMMAND_SLOWDOWN;
     this.lack = null;
     const now = this.long.elapsed();
     this.untilMs = now + Math.min(Math.max(TURN_MS, now - this.lookedMs), LONGEST_TURN_MS);

@@ -149,6 +149,10 @@ export class ExecAttempt implements LongScript {
     return this.scriptCommand!.argv;
   }
 
+  get isScript(): boolean {
+    return this.scriptCommand!.row.isScript;
+  }
+
   get isFunction(): boolean {
     return this.scriptCommand!.row.spec.name.startsWith('fcall');
   }
@@ -163,11 +167,11 @@ export class ExecAttempt implements LongScript {
 
   get isOverdue(): boolean {
     const { thresholdMs } = this.run.executor.server.scripts.long;
-    return thresholdMs > 0 && this.pace!.redisMs >= thresholdMs;
+    return this.isScript && thresholdMs > 0 && this.pace!.redisMs >= thresholdMs;
   }
 
   kill(line: string): string | null {
-    if (!this.scriptCommand!.row.isScript) return NOT_BUSY;
+    if (!this.isScript) return NOT_BUSY;
     const place = this.script?.drop() ?? '';
     this.run.needs.killed = place === '' ? line : `${line} script: ${this.name}, on @${place}.`;
     this.finish(Failure.parse(this.run.needs.killed));
