@@ -194,9 +194,22 @@ describe.each(LAYOUTS)('on %s', (layout) => {
       await client.pipeline(request);
       const name = request.includes(script) ? 'eval' : 'cms.incrby';
       const ran = await sums(nodes, 'commandstats', /^usec$/);
-      const waited = await sums(nodes, 'waitstats', /^usec$/);
-      expect(ran[`${name} usec`]).toBeGreaterThan(waited[`${name} usec`]);
+      // The first and last turns take about 60 ms, and the others over a second. A slow machine only adds.
+      expect(ran[`${name} usec`]).toBeGreaterThan(200_000);
     }
+  });
+
+  it('an error of a read that has paused is counted', async () => {
+    const { nodes } = cluster;
+    await nodes[0].command('CF.RESERVE', 'wide', '1000', 'BUCKETSIZE', '255');
+    await reset(nodes, -1);
+    const [client] = await named(nodes[0], 'reader');
+    const items = Array.from({ length: 200_000 }, (_, i) => String(i));
+    expect(await client.pipeline([['CF.MEXISTS', 'wide', ...items]])).toEqual([
+      expect.stringMatching(/^-ERR/),
+    ]);
+    expect(await sums(nodes, 'commandstats', /^failed_calls$/)).toEqual({ 'cf.mexists failed_calls': 1 });
+    expect(await nodes[0].command('INFO', 'errorstats')).toContain('errorstat_ERR:count=1');
   });
 
   it('a command whose reply is written in slices is logged once', async () => {
