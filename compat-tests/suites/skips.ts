@@ -25,7 +25,7 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
     /\/process-one\.test.*as process 1/,
   ],
   'the newest Redis reads this broken request otherwise than Redis 7.0, which judges it': [
-    /\/decoder\.test.* > against 'the newest Redis' > /,
+    /\/decoder\.test.* > against the newest Redis > /,
   ],
   'the test runs with LONG_TESTS=yes': [/\/hunt\.test.*takes longer runs/],
   'the test runs where REDIS_6 names a server': [/\/follow-commands\.test.*Redis 6\.2/],
