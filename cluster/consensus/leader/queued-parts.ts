@@ -6,6 +6,9 @@ import type { Batch } from './batch.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
 
+/** Parts usually run within a few rounds. */
+const LONG_WAIT_MS = 200;
+
 /** Returns the place of a task that ends a part among its kind, or undefined for any other task. */
 function turnOf({ operation: { request } }: Task): number | undefined {
   const step = request.partStep;
@@ -49,6 +52,17 @@ export class QueuedParts {
 
   save(batch: Batch): void {
     if (this.queue.isChanged) batch.put(this.entry!, this.queue.save());
+  }
+
+  /**
+   * Whether a task has waited long for the queue. Such a task starts no round, so a leader that a rival has
+   * replaced meanwhile would never learn that its queue is stale.
+   */
+  delaysLong({ waiting, setAside }: RetryQueue): boolean {
+    const sinceMs = this.world.elapsedMs() - LONG_WAIT_MS;
+    const isDelayed = (task: Task): boolean =>
+      task.sinceMs <= sinceMs && this.queue.isBehind(task.operation.request);
+    return this.queue.isLoaded && (waiting.some(isDelayed) || setAside.some(isDelayed));
   }
 
   /**

@@ -395,6 +395,7 @@ export class ShardLeader extends Leader {
       this.world.progress.made();
       this.heldTasks.wake();
     }
+    if (!this.busy && this.isSteady && this.parts.delaysLong(this.queue)) this.doubtTenure();
     this.tenureCheck.tick(now);
     this.blockedFirst.tick();
     super.tick(now);

@@ -7,6 +7,8 @@ import { fnv1a } from '../../../storage/values/writers.js';
 import { judge } from '../checks/judgement.js';
 import { playPipelines } from '../commands/pipeline-scenes.js';
 import { runSeed } from '../run-seed.js';
+import { simulate } from '../simulation.js';
+import { listingPlan } from '../walks/listing-plan.js';
 import { WORLD_BEGINS } from '../world/sim-clock.js';
 import { SimWorld } from '../world/sim-world.js';
 
@@ -205,6 +207,10 @@ it.each([
 ])('swarm seed %i: %s minutes in which %s', { tags: ['long'] }, async (seed, minutes) => {
   const { violations } = runSeed({ seed, minutes, nodes: 5, logged: false, lines: 0, twice: false });
   expect(violations).toEqual([]);
+});
+
+it('listing seed 1: a part runs although the lead has returned to a node whose queue is stale', () => {
+  expect(simulate(listingPlan({ seed: 1, minutes: 10, nodes: 5, growth: true })).violations).toEqual([]);
 });
 
 it('trees summed while the disk gave damaged values are not kept over a clean stop', () => {
