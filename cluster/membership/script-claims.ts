@@ -25,6 +25,8 @@ export class ScriptClaims {
   own: ScriptClaim | undefined;
   /** By register, the ballot round in which a script began here that has not ended. */
   private readonly begun = new Map<number, number>();
+  /** By register, until when this node disregards the claims of others. */
+  private readonly readersUntilMs = new Map<number, number>();
   private lapsesAtMs = Number.POSITIVE_INFINITY;
   /** The claims of the other members, as of the last tick. */
   private others: (ScriptClaim & { readonly member: PeerId })[] = [];
@@ -50,6 +52,14 @@ export class ScriptClaims {
     if (this.own?.register === register) this.lapsesAtMs = this.context.clock.elapsed() + LAPSE_MS;
   }
 
+  /**
+   * Call while a reader needs this node's tenure. The reader may be a walk of the very script that has the
+   * claim, so the two would wait for each other.
+   */
+  readerWaits(register: number): void {
+    this.readersUntilMs.set(register, this.context.clock.elapsed() + LAPSE_MS);
+  }
+
   /** Call when a long script has its reply. */
   scriptEnded(register: number): void {
     this.begun.delete(register);
@@ -62,6 +72,7 @@ export class ScriptClaims {
    */
   mustWait(register: number): boolean {
     if (this.others.length === 0) return false;
+    if (this.context.clock.elapsed() < (this.readersUntilMs.get(register) ?? 0)) return false;
     const { members, self } = this.context.topology();
     const ownRound = this.own?.register === register ? this.own.round : Number.POSITIVE_INFINITY;
     return this.others.some(

@@ -31,7 +31,10 @@ export interface LeaderContext
   diskLags(): void;
   /** Reports, at a tick, that this node's disk has held up a round briefly. */
   diskDelays(): void;
-  readonly scriptClaims: Pick<ScriptClaims, 'runBegan' | 'runEnded' | 'scriptEnded' | 'mustWait'>;
+  readonly scriptClaims: Pick<
+    ScriptClaims,
+    'runBegan' | 'runEnded' | 'scriptEnded' | 'readerWaits' | 'mustWait'
+  >;
   /** Reports that these replicas may lack a chosen proposal, so that WAIT does not count them. */
   missedBy(replicas: Iterable<number>): void;
   /** Whether the read lease covers this request, so that no majority need confirm what it has read. */

@@ -146,6 +146,7 @@ export class ShardLeader extends Leader {
    */
   becomeSteady(isNeeded = false): void {
     const { world } = this;
+    if (isNeeded) world.scriptClaims.readerWaits(this.register);
     // The queued steps may all wait for a long script, here or in another shard, which waits for the reader.
     const isStalled = isNeeded && !this.busy && !this.inherited.any;
     const seesAll = world.topology().liveReplicas(this.register) === world.topology().sizeOf(this.register);

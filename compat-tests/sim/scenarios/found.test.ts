@@ -209,8 +209,11 @@ it.each([
   expect(violations).toEqual([]);
 });
 
-it('listing seed 1: a part runs although the lead has returned to a node whose queue is stale', () => {
-  expect(simulate(listingPlan({ seed: 1, minutes: 10, nodes: 5, growth: true })).violations).toEqual([]);
+it.each([
+  [1, 'a part runs although the lead has returned to a node whose queue is stale'],
+  [49, "the coordinator does not wait for a rival's script that waits for its walk"],
+])('listing seed %i: %s', (seed) => {
+  expect(simulate(listingPlan({ seed, minutes: 10, nodes: 5, growth: true })).violations).toEqual([]);
 });
 
 it('trees summed while the disk gave damaged values are not kept over a clean stop', () => {
