@@ -210,7 +210,7 @@ it.each([
 });
 
 it.each([
-  [1, 'a part runs although the lead has returned to a node whose queue is stale'],
+  [71, 'a part runs although the lead has returned to a node whose queue is stale'],
   [49, "the coordinator does not wait for a rival's script that waits for its walk"],
 ])('listing seed %i: %s', (seed) => {
   expect(simulate(listingPlan({ seed, minutes: 10, nodes: 5, growth: true })).violations).toEqual([]);
