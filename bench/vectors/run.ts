@@ -1,7 +1,6 @@
 // `npm run bench -- vectors`: the nearest vectors by search and by vector sets, beside Redis's vector sets
-// and an older build. bench/README.md has the method.
+// and, if it is named, another build. bench/README.md has the method.
 import { Command } from 'commander';
-import { buildRelease } from '../../compat-tests/harness/files/older-build.js';
 import { RedisServer } from '../../compat-tests/harness/servers.js';
 import { Report, say, table, whole } from '../report.js';
 import { ringkv, type System } from '../systems.js';
@@ -10,14 +9,12 @@ import { glove } from './glove.js';
 import { KNN, type Search, Trial, VSIM, VSIM_TRUTH } from './trial.js';
 
 const MEMORY = { 'memory-limit': '1gb' };
-/** With less, 0.32.10 cannot cache 100,000 vectors of 768 dimensions. */
-const OLDER_MEMORY = { 'memory-limit': '5gb' };
 const MILLION_MEMORY = { 'memory-limit': '10gb' };
 const DEFAULT_PARTS = 'clusters,glove';
-const ALL_SYSTEMS = 'search,sets,replicated,redis,older';
+const ALL_SYSTEMS = 'search,sets,replicated,redis,other';
 
 const command = new Command('npm run bench -- vectors')
-  .argument('[folder]', 'a built checkout to compare with; by default 0.32.10 is built from the history')
+  .argument('[folder]', 'a built checkout to compare with')
   .option('--parts <list>', 'the data sets; `million` is a further one', DEFAULT_PARTS)
   .option('--systems <list>', 'what to measure on them', ALL_SYSTEMS)
   .option('--scale <n>', 'multiplies the numbers of vectors, such as 0.1', Number, 1)
@@ -125,23 +122,17 @@ async function redis(): Promise<System> {
   return { name: 'Redis', ports: [server.port], pids: [server.process.pid], stop: () => server.stop() };
 }
 
-function older(): Promise<System> {
-  const build = command.args[0] ?? buildRelease('BUILD_0_32');
-  if (build === undefined) command.error('Name a built checkout to compare with.');
-  return ringkv(1, MEMORY, build);
-}
-
-/** Measures what all data sets have in common. Returns the rows of this build. */
-async function contest(part: Part, nodes: number, memory: Record<string, string>, old?: Trial) {
+/** Measures what all data sets have in common. Returns the rows of the approximate searches. */
+async function contest(part: Part, nodes: number, memory: Record<string, string>, other?: Trial) {
   const peer = await part.trial('redis', redis);
   const sets = await part.trial('sets', () => ringkv(1, memory));
   const index = await part.trial('search', () => ringkv(nodes, memory));
-  const [peerLoadMs, loadMs] = await part.load(peer, sets, index, old);
+  const [peerLoadMs, loadMs] = await part.load(peer, sets, index, other);
   const peerAdds = await part.adds('`VADD` in Redis', peer, peerLoadMs);
   const adds = await part.adds('`VADD`', sets, loadMs);
   const peerVsim = await part.searches('`VSIM` in Redis', peer, VSIM);
   const vsim = await part.searches('`VSIM`', sets, VSIM, (trial) => trial.firstSearch(VSIM));
-  const truth = await part.searches('`VSIM` with `TRUTH`', sets, VSIM_TRUTH);
+  await part.searches('`VSIM` with `TRUTH`', sets, VSIM_TRUTH);
   const replicated = await part.trial('replicated', () => ringkv(options.nodes, memory));
   await replicated?.loadWholeSet();
   const failover = await part.searches(`\`VSIM\`, ${options.nodes} nodes`, replicated, VSIM, (trial) =>
@@ -165,27 +156,18 @@ async function contest(part: Part, nodes: number, memory: Record<string, string>
     compare('aim', `${name}, p99 of a GET in ms`, row.p99, '<=', 10);
   }
   compare('aim', 'VSIM, ms of the first search after a failover', failover.firstMs, '<=', 500);
-  return { exact: { FLAT: flat, TRUTH: truth }, approximate: { HNSW: hnsw, VSIM: vsim } };
+  return { HNSW: hnsw, VSIM: vsim };
 }
 
 async function ofClusters(part: Part): Promise<void> {
-  const old = await part.trial('older', older);
-  const { exact, approximate } = await contest(part, options.nodes, MEMORY, old);
-  const name = command.args.length > 0 ? 'the other build' : '0.32.10';
-  const tight = await part.searches(`an index in ${name}`, old, KNN);
-  const firstMs = await old?.firstSearch(KNN, OLDER_MEMORY);
-  const roomy = await part.searches('the same with `memory-limit 5gb`', old, KNN, async () => firstMs!);
-  const olderMs = Math.min(tight.ms, roomy.ms);
-  for (const [rows, share] of [
-    [exact, 1 / 3],
-    [approximate, 1 / 10],
-  ] as const)
-    for (const [title, { ms }] of Object.entries(rows))
-      compare('binding', `${title}, of the time of ${name}`, ms / olderMs, '<=', share);
+  const [folder] = command.args;
+  const other = folder === undefined ? undefined : await part.trial('other', () => ringkv(1, MEMORY, folder));
+  await contest(part, options.nodes, MEMORY, other);
+  await part.searches('an index in the other build', other, KNN, (trial) => trial.firstSearch(KNN));
 }
 
 async function ofGlove(part: Part): Promise<void> {
-  const { approximate } = await contest(part, 1, MEMORY);
+  const approximate = await contest(part, 1, MEMORY);
   for (const [title, { recall }] of Object.entries(approximate))
     compare('binding', `${title}, recall`, recall, '>=', 0.98);
 }

@@ -155,12 +155,12 @@ export class Trial {
    * Kills the leader, or restarts a single node with these settings. Returns the ms that the first search
    * takes, once writes work again.
    */
-  async firstSearch(search: Search, settings: Record<string, string> = {}): Promise<number> {
+  async firstSearch(search: Search): Promise<number> {
     const nodes = this.started.nodes!;
     const leader = nodes.find(({ port }) => port === this.port)!;
     const others = nodes.filter((node) => node !== leader);
     await leader.process.stop(others.length > 0 ? 'SIGKILL' : 'SIGTERM');
-    if (others.length === 0) await leader.start(settings);
+    if (others.length === 0) await leader.start();
     const [asked = leader] = others;
     await becomes(asked, ['SET', 'other', 'value'], /^\+OK/);
     this.port = asked.port;
