@@ -111,7 +111,9 @@ it('three nodes undo a FLUSHALL under load, and are recorded across the deaths o
   expect(await third.command('GET', 'after')).toBe(bulk('the failover'));
 });
 
-it("a FLUSHALL in the second after the leader's death is undone from the same log", async () => {
+it("a FLUSHALL in the second after the leader's death is undone from the same log", {
+  tags: ['long'],
+}, async () => {
   const { nodes, dir } = await started(3);
   const [leader, , other] = await leaderFirst(nodes);
   const recorder = await recording(leader, dir);
@@ -133,6 +135,7 @@ it("a FLUSHALL in the second after the leader's death is undone from the same lo
 
 it.runIf(process.platform === 'linux')(
   'a kill and failed writes leave one whole AOF, which Redis takes',
+  { tags: ['long'] },
   async () => {
     const { nodes, dir } = await started(1);
     const [node] = nodes;

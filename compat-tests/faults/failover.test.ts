@@ -54,8 +54,9 @@ afterAll(async () => {
   folder.remove();
 });
 
-function worksThrough(fault: string, run: () => Promise<void>): void {
+function worksThrough(fault: string, run: () => Promise<void>, tags: string[] = []): void {
   it(`applications work on through ${fault}, and lose no acknowledged write`, {
+    tags,
     timeout: 180_000,
   }, async () => {
     onTestFailed(({ task }) => {
@@ -93,4 +94,4 @@ worksThrough('a rolling restart', async () => {
     await agreedPrimary(ring.nodes);
     await allWork();
   }
-});
+}, ['long']);

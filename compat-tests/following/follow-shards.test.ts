@@ -64,6 +64,7 @@ async function run(line: string, dir: string): Promise<string> {
 }
 
 it('each master gives its own keys, to `--cluster backup` and on the way back to a Redis Cluster', {
+  tags: ['long'],
   timeout: 120_000,
 }, async () => {
   const cluster = await startAs('three sharded nodes', { 'cluster-client-port': '0' });

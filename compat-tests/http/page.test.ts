@@ -162,6 +162,7 @@ it.skipIf(browser === undefined)(
 
 it.skipIf(browser === undefined)(
   'the page shows the shards that the nodes have, and foresees a leave',
+  { tags: ['long'] },
   async () => {
     const cluster = await RingCluster.start(4, { sharding: 'consensus', 'http-port': '0' });
     const [asked, leaving] = cluster.nodes;
@@ -194,6 +195,7 @@ it.skipIf(browser === undefined)(
 
 it.skipIf(browser === undefined)(
   'the page shows the rate and wait of transactions across shards, and those given up',
+  { tags: ['long'] },
   async () => {
     const cluster = await RingCluster.start(3, { sharding: 'consensus', 'http-port': '0' });
     onTestFinished(() => cluster.stop());

@@ -46,6 +46,7 @@ describe.each([
   [4, 'consensus'],
 ])('the commands of search on %i nodes with sharding %s', (count, sharding) => {
   const hasShards = sharding === 'consensus';
+  const longIfCluster = count === 1 ? {} : { tags: ['long'] };
   let cluster: RingCluster;
   beforeAll(async () => {
     cluster = await RingCluster.start(count, {
@@ -281,7 +282,7 @@ describe.each([
         );
     });
 
-  it('a long reply arrives, and one beyond max-command-memory is refused', async () => {
+  it('a long reply arrives, and one beyond max-command-memory is refused', longIfCluster, async () => {
     await fill(cluster.nodes[0], 180, ` text ${'x'.repeat(100_000)}`);
     for (const node of cluster.nodes) {
       expect((await ask(node, 'FT.SEARCH idx * LIMIT 100 30'))[0].length).toBeGreaterThan(3_000_000);
@@ -291,7 +292,7 @@ describe.each([
     }
   });
 
-  it('an aggregation keeps none of the rows before its page', async () => {
+  it('an aggregation keeps none of the rows before its page', longIfCluster, async () => {
     await fill(cluster.nodes[0], 180, ` text ${'x'.repeat(100_000)}`);
     for (const page of ['170 2', '90 2']) {
       const [reply] = await ask(cluster.nodes[0], `FT.AGGREGATE idx * LOAD 1 text LIMIT ${page}`);
@@ -299,22 +300,26 @@ describe.each([
     }
   });
 
-  it('an aggregation sees no half of a transaction that replaces more than its memory holds', async () => {
-    const node = cluster.nodes[0];
-    const keys = ['doc:0', 'doc:500', 'doc:999'];
-    await fill(node, 1000, ' n 0');
-    for (const key of keys) await ask(node, `HSET ${key} pad ${'x'.repeat(300_000)}`);
-    const moves = keys.map((key, i) => `HINCRBY ${key} n ${i === 0 ? -2 : 1}`);
-    let isOver = false;
-    const writing = (async () => {
-      while (!isOver) expect((await ask(node, 'MULTI', ...moves, 'EXEC')).at(-1)).toMatch(/^\[/);
-    })();
-    const sum = 'FT.AGGREGATE idx * LOAD 1 n GROUPBY 0 REDUCE SUM 1 @n AS sum';
-    const sums = await ask(node, ...Array(20).fill(sum));
-    isOver = true;
-    await writing;
-    expect(new Set(sums)).toEqual(new Set(['[1 [sum 0]]']));
-  });
+  it(
+    'an aggregation sees no half of a transaction that replaces more than its memory holds',
+    longIfCluster,
+    async () => {
+      const node = cluster.nodes[0];
+      const keys = ['doc:0', 'doc:500', 'doc:999'];
+      await fill(node, 1000, ' n 0');
+      for (const key of keys) await ask(node, `HSET ${key} pad ${'x'.repeat(300_000)}`);
+      const moves = keys.map((key, i) => `HINCRBY ${key} n ${i === 0 ? -2 : 1}`);
+      let isOver = false;
+      const writing = (async () => {
+        while (!isOver) expect((await ask(node, 'MULTI', ...moves, 'EXEC')).at(-1)).toMatch(/^\[/);
+      })();
+      const sum = 'FT.AGGREGATE idx * LOAD 1 n GROUPBY 0 REDUCE SUM 1 @n AS sum';
+      const sums = await ask(node, ...Array(20).fill(sum));
+      isOver = true;
+      await writing;
+      expect(new Set(sums)).toEqual(new Set(['[1 [sum 0]]']));
+    },
+  );
 
   it('DD deletes several pages of documents, and no other key', async () => {
     const node = cluster.nodes.at(-1)!;
@@ -322,7 +327,7 @@ describe.each([
     await talk(node, 'MSET doc:text 1 other 2 -> OK\nFT.DROPINDEX idx DD -> OK\nDBSIZE -> 2\nFT._LIST -> []');
   });
 
-  it('DD deletes documents that together exceed max-command-memory', async () => {
+  it('DD deletes documents that together exceed max-command-memory', longIfCluster, async () => {
     const node = cluster.nodes.at(-1)!;
     await fill(node, 200, ` text ${'x'.repeat(100_000)}`);
     await talk(node, 'FT.DROP idx -> OK\nDBSIZE -> 0');

@@ -24,7 +24,7 @@ export interface Entry {
 }
 
 /** A file that costs more is slow. */
-const QUICK_COST = 6;
+const QUICK_COST = 3;
 /** Assumed for long tests until they are measured. Other files count as quick until then. */
 const USUAL_LONG_SECONDS = 40;
 /** Changed files run out of turn up to this cost. The others wait, and the log names them. */

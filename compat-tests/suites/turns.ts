@@ -2,7 +2,7 @@
 export const TURNS = 48;
 
 /** and each slow file and each mutant in one of so many. It divides `TURNS`. */
-export const SHORT_CYCLE = 12;
+export const SHORT_CYCLE = 24;
 
 /** Undefined outside CI, where nothing waits for its turn. */
 export function currentTurn(text = process.env['CI_TURN']): number | undefined {

@@ -11,20 +11,8 @@ const JOBS = { bullmq: 1200, bull: 1200, sidekiq: 100 };
 /** With so many jobs one script calls 40,000 commands or more, and runs long. */
 const LONG: Record<string, number> = { 'bullmq-removeOnComplete': 20_000, 'bullmq-removeDelayedFlow': 5000 };
 const KILL_AFTER_MS = 300;
-/** With the kill below, these cover each library and each kind of operation. The others are long tests. */
-const SAMPLE = [
-  'bullmq-clean',
-  'bullmq-obliterate',
-  'bullmq-retryJobs',
-  'bullmq-promoteJobs',
-  'bullmq-removeDelayedFlow',
-  'bullmq-checkStalled',
-  'bullmq-addBulk',
-  'bull-removeOnComplete',
-  'bull-empty',
-  'sidekiq-enqueueScheduled',
-  'sidekiq-clearScheduled',
-];
+/** With the kill below, these cover each library. The others are long tests. */
+const SAMPLE = ['bullmq-obliterate', 'bullmq-retryJobs', 'bull-removeOnComplete', 'sidekiq-clearScheduled'];
 
 const usable = available(OPERATIONS);
 const named = (name: string): Operation => OPERATIONS.find((operation) => operation.name === name)!;
