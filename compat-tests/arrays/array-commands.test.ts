@@ -49,7 +49,7 @@ describe.runIf(process.env['NEWEST_REDIS']).each(['one node', 'three nodes', 'th
       expect(await differences(WRITTEN, way, resp)).toBe('');
     });
 
-    it.each(MANNERS)('random commands, %s, RESP%s', async (way, resp) => {
+    it.each(MANNERS)('random commands, %s, RESP%s', longIfCluster, async (way, resp) => {
       const random = new Random(SEED * 1000 + played);
       const count = 900 / cluster.nodes.length;
       const commands = random.list(count, count, () => randomCommands(random, way !== 'in a script')).flat();

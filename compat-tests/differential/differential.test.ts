@@ -68,6 +68,7 @@ const SETUPS: readonly Setup[] = [
     share: 0.1,
     settings: {},
     serial: true,
+    tags: ['long'],
   },
 ];
 

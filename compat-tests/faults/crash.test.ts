@@ -94,7 +94,7 @@ async function checkWhileWriting(nodes: readonly RingNode[]): Promise<void> {
   }
 }
 
-describe('SIGTERM', () => {
+describe('SIGTERM', { tags: ['long'] }, () => {
   itOn(
     LAYOUTS,
     'answers what is under way, ends with 0, and the data is there again (%s)',

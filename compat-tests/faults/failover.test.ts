@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, onTestFailed } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFailed, type TestOptions } from 'vitest';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { agreedPrimary } from '../harness/redis-sentinels.js';
@@ -54,9 +54,9 @@ afterAll(async () => {
   folder.remove();
 });
 
-function worksThrough(fault: string, run: () => Promise<void>, tags: string[] = []): void {
+function worksThrough(fault: string, run: () => Promise<void>, options: TestOptions = {}): void {
   it(`applications work on through ${fault}, and lose no acknowledged write`, {
-    tags,
+    ...options,
     timeout: 180_000,
   }, async () => {
     onTestFailed(({ task }) => {
@@ -87,11 +87,15 @@ worksThrough('a kill', async () => {
   await allWork().finally(() => primary.start());
 });
 
-worksThrough('a rolling restart', async () => {
-  for (const node of ring.nodes) {
-    await node.process.stop();
-    await node.start();
-    await agreedPrimary(ring.nodes);
-    await allWork();
-  }
-}, ['long']);
+worksThrough(
+  'a rolling restart',
+  async () => {
+    for (const node of ring.nodes) {
+      await node.process.stop();
+      await node.start();
+      await agreedPrimary(ring.nodes);
+      await allWork();
+    }
+  },
+  { tags: ['long'] },
+);

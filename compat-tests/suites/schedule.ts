@@ -2,16 +2,7 @@
 // slow files and the long tests take turns.
 import { readDurations } from './durations.js';
 import { changedFiles } from './history.js';
-import {
-  LONG_FILES,
-  longOf,
-  MAIN_JOB,
-  projectOf,
-  SEEDS,
-  SIMULATOR,
-  TEST_FILES,
-  WITH_LONG_TESTS,
-} from './projects.js';
+import { LONG_FILES, longOf, MAIN_JOB, projectOf, SEEDS, TEST_FILES, WITH_LONG_TESTS } from './projects.js';
 import { PROMISED_FILES } from './promises.js';
 import { currentTurn, SHORT_CYCLE, shareOut, TURNS } from './turns.js';
 
@@ -54,15 +45,17 @@ const SHORT = entriesOf(
 );
 const SLOW = SHORT.filter(({ path, cost }) => cost > QUICK_COST && !NEVER_WAITING.includes(path));
 
+const LONG_SHARES = shareOut(LONG, TURNS);
+/** A turn with costly long tests gets fewer slow files. The first turns have the costliest. */
+const SLOW_SHARES = shareOut(
+  SLOW,
+  SHORT_CYCLE,
+  LONG_SHARES.map((share) => share.reduce((sum, { cost }) => sum + cost, 0)),
+);
+
 /** The entries that a run of CI leaves out. */
 export function waitingIn(turn: number, changed: readonly string[]): Entry[] {
-  // The simulator runs beside the servers, so each side needs even shares.
-  const simulated = SLOW.filter(({ project }) => project === SIMULATOR);
-  const sides = [simulated, SLOW.filter((entry) => !simulated.includes(entry))];
-  const due = [
-    ...sides.flatMap((side) => shareOut(side, SHORT_CYCLE)[turn % SHORT_CYCLE]),
-    ...shareOut(LONG, TURNS)[turn],
-  ];
+  const due = [...SLOW_SHARES[turn % SHORT_CYCLE], ...LONG_SHARES[turn]];
   const others = [...SLOW, ...LONG].filter((entry) => !due.includes(entry));
   let spent = 0;
   for (const entry of others.filter(({ path }) => changed.includes(path)).sort((a, b) => a.cost - b.cost)) {

@@ -1,5 +1,5 @@
 /** Each long test runs in one of so many turns of CI, */
-export const TURNS = 48;
+export const TURNS = 72;
 
 /** and each slow file and each mutant in one of so many. It divides `TURNS`. */
 export const SHORT_CYCLE = 24;
@@ -12,10 +12,17 @@ export function currentTurn(text = process.env['CI_TURN']): number | undefined {
   return Number(text);
 }
 
-/** Shares of nearly equal cost: the costliest item that is left goes to the lightest share. */
-export function shareOut<Item extends { cost: number }>(items: readonly Item[], count: number): Item[][] {
+/**
+ * Shares of nearly equal cost: the costliest item that is left goes to the lightest share. `burdens` are the
+ * costs that the shares already have.
+ */
+export function shareOut<Item extends { cost: number }>(
+  items: readonly Item[],
+  count: number,
+  burdens: readonly number[] = [],
+): Item[][] {
   const shares = Array.from({ length: count }, (): Item[] => []);
-  const costs = shares.map(() => 0);
+  const costs = shares.map((_, i) => burdens[i] ?? 0);
   for (const item of items.toSorted((a, b) => b.cost - a.cost)) {
     const lightest = costs.indexOf(Math.min(...costs));
     shares[lightest].push(item);

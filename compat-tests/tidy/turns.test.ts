@@ -19,6 +19,7 @@ function newFolder(): string {
 it('shares have the same cost, not the same number of files', () => {
   const items = [1, 6, 2, 3].map((cost) => ({ cost }));
   expect(shareOut(items, 2).map(costOf)).toEqual([6, 6]);
+  expect(shareOut(items, 2, [10, 0]).map(costOf)).toEqual([1, 11]);
 });
 
 it('whatever a run of CI leaves out has its turn', () => {

@@ -21,6 +21,7 @@ describe.runIf(process.env['NEWEST_REDIS']).each(['one node', 'three nodes', 'th
     let redis: RedisServer;
     let cluster: RingCluster;
     let played = 0;
+    const longIfCluster = layout === 'one node' ? {} : { tags: ['long'] };
 
     beforeAll(async () => {
       [redis, cluster] = await Promise.all([RedisServer.startNewest(), startAs(layout)]);
@@ -66,7 +67,7 @@ describe.runIf(process.env['NEWEST_REDIS']).each(['one node', 'three nodes', 'th
       expect(await differences(WRITTEN, way, resp)).toBe('');
     });
 
-    it.each(MANNERS)('random commands, %s, RESP%s', async (way, resp) => {
+    it.each(MANNERS)('random commands, %s, RESP%s', longIfCluster, async (way, resp) => {
       for (let n = 0; n < SEQUENCES; n++) {
         const seed = FIRST_SEED * 1000 + played;
         const random = new Random(seed);
