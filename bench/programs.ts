@@ -59,6 +59,6 @@ export const BENCHMARKS: Programs = {
     'bench/types/run.ts',
     'time series and arrays beside HSET, their queries and size, and sketches beside BF.ADD',
   ],
-  vectors: ['bench/vectors/run.ts', "the nearest vectors and their recall, beside Redis's and 0.32.10"],
+  vectors: ['bench/vectors/run.ts', "the nearest vectors and their recall, beside Redis's"],
   work: ['bench/work/run.ts', 'bytes, rows, messages and syncs of one request, beside three synced Redis'],
 };

@@ -350,7 +350,8 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
 };
 const names = options.parts.split(',');
 if (!names.every((name) => name in PARTS)) throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
-if (options.save && names.length < Object.keys(PARTS).length) throw new Error('--save needs all parts');
+if (options.save && (options.scale !== 1 || names.length < Object.keys(PARTS).length))
+  throw new Error('--save needs all parts at their full size');
 report.head('load', 'result');
 for (const name of names) await PARTS[name]();
 if (options.save) report.save('types');

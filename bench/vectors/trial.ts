@@ -152,8 +152,8 @@ export class Trial {
   }
 
   /**
-   * Kills the leader, or restarts a single node with these settings. Returns the ms that the first search
-   * takes, once writes work again.
+   * Kills the leader, or restarts a single node. Returns the ms that the first search takes, once writes
+   * work again.
    */
   async firstSearch(search: Search): Promise<number> {
     const nodes = this.started.nodes!;
