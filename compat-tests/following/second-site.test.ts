@@ -111,7 +111,7 @@ it(
 
 it(
   'a site keeps its data if the source dies during a new copy or comes back empty, and is promoted',
-  LONG,
+  SLOW,
   async () => {
     const [source] = stopped(await RingCluster.start(1)).nodes;
     let cutsCopies = false;

@@ -162,7 +162,6 @@ it.skipIf(browser === undefined)(
 
 it.skipIf(browser === undefined)(
   'the page shows the shards that the nodes have, and foresees a leave',
-  { tags: ['long'] },
   async () => {
     const cluster = await RingCluster.start(4, { sharding: 'consensus', 'http-port': '0' });
     const [asked, leaving] = cluster.nodes;

@@ -3,6 +3,7 @@ export const PROMISES: Readonly<Record<string, string>> = {
   'survive a dead machine without losing an acknowledged write': 'faults/crash faults/lost-disk',
   'connect to any node': 'faults/clients libraries/programs workload/housekeeping',
   'still take any keys, and keep their meaning': 'differential/across-shards',
+  'compiles RocksDB': 'packaging/build-rocksdb',
   'With Docker you need no Node.js': 'packaging/image',
   'RingKV has strings, hashes, lists, sets, sorted sets, streams': 'cases/cases differential/differential',
   'Lua scripts, Pub/Sub, databases, RESP3, TLS, ACLs, eviction':
