@@ -5,6 +5,16 @@ export const WRITE_TOO_LARGE_FAILURE = RequestFailure.of(
   'ERR the write is too large for a message between nodes: split it into smaller ones',
   FailureEffect.NothingApplied,
 );
+export const WRITE_LACKS_ROOM_FAILURE = RequestFailure.of(
+  'OOM the disks have too little free space for a write of this size: split it, delete keys, or add disk space',
+  FailureEffect.NothingApplied,
+);
+
+/** Whether an operation was refused for the size of its writes. Another leader would refuse it too. */
+export function isWriteSizeFailure(failure: RequestFailure): boolean {
+  return failure === WRITE_TOO_LARGE_FAILURE || failure === WRITE_LACKS_ROOM_FAILURE;
+}
+
 export const LEADER_DISK_FAILING_ERROR =
   'NOQUORUM the disk of the node that coordinates the key is full or failing: check the disks of the nodes';
 export const LEADER_CANNOT_VOTE_ERROR =

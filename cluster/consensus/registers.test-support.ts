@@ -113,6 +113,7 @@ export class RegistersBench {
       missedBy: () => {},
       diskLags: () => {},
       diskDelays: () => {},
+      fitsDisks: () => true,
       scriptClaims: {
         runBegan: () => {},
         runEnded: () => {},

@@ -43,7 +43,7 @@ import {
 import { ReadLeaseGrants } from './read-lease/grants.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { UnreadableProposals } from './recovery/unreadable-proposals.js';
-import { NO_LONGER_COORDINATOR_ERROR, WRITE_TOO_LARGE_FAILURE } from './refusals.js';
+import { isWriteSizeFailure, NO_LONGER_COORDINATOR_ERROR } from './refusals.js';
 import { PaxosMessageCodec } from './register-wire.js';
 import type { PaxosRegistersOptions } from './registers-options.js';
 import { endTask, isStandaloneRead, notAppliedFailure, Task } from './task.js';
@@ -548,8 +548,7 @@ export class PaxosRegisters implements LinearizableOperations {
     // If a retried step fails, the error would not tell the sender whether an earlier attempt was applied, so
     // let the sender ask another leader. That is pointless if the step is too large, or if too few replicas
     // are up for its consistency level.
-    const isOpen =
-      failure !== null && failure !== WRITE_TOO_LARGE_FAILURE && operation.request.step?.id.isRetry;
+    const isOpen = failure !== null && !isWriteSizeFailure(failure) && operation.request.step?.id.isRetry;
     const slot = entries[0]?.slot ?? UNSHARDED_CLUSTER_SHARD;
     if (isOpen && operation.neededInRegister <= this.options.topology().liveReplicas(slot))
       this.world.move(task, failure, FORWARD_REPLY_IN_DOUBT);

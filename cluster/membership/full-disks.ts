@@ -4,6 +4,16 @@ import type { GossipNodeComponent } from './gossip-part.js';
 import type { FullDiskState } from './member-view.js';
 
 /**
+ * A write needs this many times its size free. It is logged as a proposal and as data rows, and both may be
+ * in tables before the log is emptied. The rest allows for gossip that is a moment old.
+ */
+const WRITE_ROOM_TIMES = 5;
+/** With so much free space the largest write fits, and a member does not gossip the figure. */
+const AMPLE_FREE_BYTES = 3 * 2 ** 30;
+/** The gossiped figure has this many steps for each doubling, so that it seldom changes. */
+const FREE_BYTES_STEPS = 4;
+
+/**
  * Knows which members have reached the reserve of their disks, and so which slots take no new data.
  *
  * A full member is *needed* if one of its slots has no majority without it. Deletes in that slot depend on
@@ -19,6 +29,8 @@ export class FullDisks implements NodePart {
   onRoom: () => void = () => {};
   /** How full this node's disk is; undefined if it has room. */
   own: FullDiskState | undefined;
+  /** This node's free disk space, as it is gossiped. */
+  ownFreeBytes: number | undefined;
   private needed: readonly PeerId[] = [];
   /** The needed members whose room is left for deletes. */
   private spent: readonly PeerId[] = [];
@@ -43,6 +55,23 @@ export class FullDisks implements NodePart {
     if (!this.isFormed) return;
     this.count();
     this.gossip.spread();
+  }
+
+  setOwnFreeBytes(bytes: number): void {
+    const step = Math.floor(FREE_BYTES_STEPS * Math.log2(bytes));
+    const rounded = bytes < AMPLE_FREE_BYTES ? Math.floor(2 ** (step / FREE_BYTES_STEPS)) : undefined;
+    if (rounded === this.ownFreeBytes) return;
+    this.ownFreeBytes = rounded;
+    if (this.isFormed) this.gossip.spread();
+  }
+
+  /** False if the slot has no majority without the members that lack room for a write of this size. */
+  fits(slot: number, writeBytes: number): boolean {
+    const topology = this.context.topology();
+    const lacksRoom = (member: PeerId): boolean =>
+      (this.freeBytesOf(member) ?? Number.POSITIVE_INFINITY) < WRITE_ROOM_TIMES * writeBytes;
+    const lacking = topology.replicas(slot).filter(lacksRoom).length;
+    return lacking === 0 || topology.liveReplicas(slot) - lacking >= topology.majorityOf(slot);
   }
 
   /** Whether commands that add data to this slot are refused. Without a slot, whether that is so for any. */
@@ -78,6 +107,12 @@ export class FullDisks implements NodePart {
     const { self, alive } = this.context.topology();
     if (member === self) return this.own;
     return alive[member] === 1 ? this.gossip.factsOf(member)?.diskFill : undefined;
+  }
+
+  private freeBytesOf(member: PeerId): number | undefined {
+    const { self, alive } = this.context.topology();
+    if (member === self) return this.ownFreeBytes;
+    return alive[member] === 1 ? this.gossip.factsOf(member)?.diskFreeBytes : undefined;
   }
 
   private count(): void {

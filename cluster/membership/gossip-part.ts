@@ -314,6 +314,7 @@ function parseFacts(text: string): GossipedMemberInfo | undefined {
       ...(typeof release === 'string' && { release }),
       ...(diskFails === true && { diskFails }),
       ...(FULL_DISK_STATES.includes(said.diskFill) && { diskFill: said.diskFill }),
+      ...(Number.isInteger(said.diskFreeBytes) && { diskFreeBytes: said.diskFreeBytes }),
       ...(said.hasLargeWork === true && { hasLargeWork: true }),
       ...(said.scriptClaim && { scriptClaim: claimOf(said.scriptClaim) }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),

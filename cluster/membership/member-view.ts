@@ -31,6 +31,8 @@ export interface GossipedMemberInfo {
   readonly diskFails?: boolean | undefined;
   /** Set if the member's disk has reached its reserve (`full-disks.ts`). */
   readonly diskFill?: FullDiskState | undefined;
+  /** The member's free disk space, rounded down. Set only if it is too little for the largest write. */
+  readonly diskFreeBytes?: number | undefined;
   /** True while the member runs, stores or waits for a large request, which delays its answers. */
   readonly hasLargeWork?: boolean | undefined;
   /** Set while the member runs a long script that has had to start anew (`script-claims.ts`). */

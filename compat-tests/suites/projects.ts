@@ -44,7 +44,9 @@ export const MAIN_JOB: string[] = [
 ].map((name) => `compat-tests/${name}.test.ts`);
 
 /** These wait most of the time, so they can share the machine. */
-const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
+const PATIENT_FAULTS = ['operating', 'full-cluster', 'full-large-writes'].map(
+  (name) => `compat-tests/faults/${name}.test.ts`,
+);
 
 /** The project of `npm run test:all` that has the file's folder. Unit tests have none. */
 export function projectOf(path: string): string | undefined {

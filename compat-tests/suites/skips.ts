@@ -18,7 +18,7 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
     /\/data-folder\.test.* > may not be written/,
   ],
   'a container may forbid mounts and namespaces': [
-    /faults\/(full-disk|full-cluster|filled-by-others)\.test.*may not mount/,
+    /faults\/(full-disk|full-cluster|full-large-writes|filled-by-others)\.test.*may not mount/,
     /\/default-sizes-full\.test/,
     /\/table-copy\.test.*fills up/,
     /\/bgsave\.test.*would fill the disk/,

@@ -60,6 +60,7 @@ export class DiskSpaceWatch {
       reserve: () => settings.values.diskReserve,
       isFlushed: () => !sweeper.flushes.isDone,
       isNeeded: () => fullDisks.isNeeded,
+      measured: (freeBytes) => fullDisks.setOwnFreeBytes(freeBytes),
       changed: (pressure, wasFull) => {
         const { isFull, reserveBytes } = this.space;
         const facts = { free: engine.freeBytes, reserve: reserveBytes };

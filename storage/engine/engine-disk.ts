@@ -14,7 +14,7 @@ import { truncateRocksLogsAtFirstHole } from './recovery/cut-at-hole.js';
 import type { DroppedWalReport } from './recovery/dropped-log.js';
 import type { DiskUse } from './space/reserve.js';
 import { RowSplittingEngine } from './split/engine-split.js';
-import { folderBytes, freeDiskBytes } from './tables/disk-room.js';
+import { folderBytes, freeDiskBytes, MIN_FREE_BYTES_TO_OPEN } from './tables/disk-room.js';
 import { APPLIED_LOG_SEQ_KEY } from './write-behind.js';
 
 /**
@@ -123,6 +123,16 @@ export class DiskEngine extends CommitLoggedEngine {
   override write(frame: LogFrame, sync: boolean, done: CompletionCallback): void {
     this.onWrite(frame.length);
     super.write(frame, sync, done);
+  }
+
+  /**
+   * A batch lies in the commit log and in the tables at once, and a part of it in RocksDB's log too. The
+   * ballast has room for one memtable of rows.
+   */
+  protected override hasRoomFor(batchBytes: number, waitingBytes: number): boolean {
+    const unstoredBytes = batchBytes + waitingBytes;
+    if (unstoredBytes <= this.memtableBytes) return true;
+    return this.freeBytes >= batchBytes + unstoredBytes + Math.min(unstoredBytes, MIN_FREE_BYTES_TO_OPEN);
   }
 
   get memtableBytes(): number {

@@ -23,6 +23,7 @@ import { APPLIED_LOG_SEQ_KEY, parseAppliedLogSeq, putAppliedLogSeq, WriteBehind 
 const MISSING_ROW = Buffer.concat([Buffer.alloc(15, 0xff), Buffer.alloc(1, 0xfe)]);
 /** The approximate size of each batch that is written to the database while the log is replayed. */
 const REPLAY_BYTES = 4 << 20;
+const NO_ROOM = 'IO error: A write of this size does not fit: No space left on device';
 const KEEPS_FRAMES = 'the log keeps a frame until the database has synced its rows';
 
 type Frames = ReturnType<CommitLog['framesAfter']>;
@@ -261,7 +262,7 @@ export class CommitLoggedEngine implements StorageEngine {
     this.writing = one !== undefined;
     if (one === undefined) return this.checkIdle();
     const { frame, sync, done } = one;
-    this.whenSound((error) => {
+    this.whenAdmitted(frame, (error) => {
       if (error === null && frame.rows.length > 0) return this.append(one);
       frame.seal(this.seq);
       // A refused batch may come again.
@@ -354,6 +355,24 @@ export class CommitLoggedEngine implements StorageEngine {
     const { releasedSeq, log } = this;
     this.releasedSeq = 0;
     if (releasedSeq > 0 && (log.end > 0 || releasedSeq === this.seq)) log.appendSyncFrame(releasedSeq);
+  }
+
+  /**
+   * Rows that fit into the log but not into the database would block all later batches, also the deletes that
+   * could make room. So without room a batch waits for the earlier ones, and is then refused.
+   */
+  private whenAdmitted(frame: LogFrame, done: CompletionCallback): void {
+    const fits = (): boolean =>
+      frame.rows.length === 0 || this.hasRoomFor(frame.length, this.writeBehind.bytes);
+    if (fits()) return this.whenSound(done);
+    this.writeBehind.settle((error) =>
+      error === null && fits() ? this.whenSound(done) : done(error ?? new Error(NO_ROOM)),
+    );
+  }
+
+  /** Whether the disk has room for a batch, and for the logged bytes that the database still lacks. */
+  protected hasRoomFor(_batchBytes: number, _waitingBytes: number): boolean {
+    return true;
   }
 
   /**

@@ -127,6 +127,25 @@ it.each([
   expect(keys.filter((key, i) => values[i] !== valueFor(key))).toEqual([]);
 });
 
+it('goes on with a long batch at the part that the database has refused', async () => {
+  const batch = database.batch.bind(database);
+  const lengths: number[] = [];
+  database.batch = () => {
+    const part = batch();
+    const write = part.write.bind(part);
+    part.write = (sync, done) =>
+      lengths.push(part.length) === 3 ? done(new Error('full')) : write(sync, done);
+    return part;
+  };
+  const keys = Array.from({ length: 900 }, (_, i) => `${i}`);
+  log(...keys);
+  expect(await handedOver()).toBeNull();
+  // The last part also has the row with the frame's number.
+  expect(lengths.toSpliced(2, 1).reduce((sum, rows) => sum + rows)).toBe(keys.length + 1);
+  const values = await getMany(database, ...keys);
+  expect(keys.filter((key, i) => values[i] !== valueFor(key))).toEqual([]);
+});
+
 it('writes a long short-lived row after all if its deletion does not come in time', async () => {
   const timers: (() => void)[] = [];
   const clock = {

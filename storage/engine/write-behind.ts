@@ -58,6 +58,8 @@ interface PendingBatch {
   readonly rows: Map<string, LoggedRow>;
   readonly frames: LogFrame[];
   bytes: number;
+  /** The number of rows that the database has taken, if the batch goes there in parts. */
+  writtenRows: number;
   /** The number of the last log frame whose rows are in this batch. */
   seq: number;
   /**
@@ -79,7 +81,8 @@ interface PendingBatch {
 export class WriteBehind {
   /** The pending batches, oldest first. New rows go into the last one, and the first one is written next. */
   private readonly batches: PendingBatch[] = [];
-  private bytes = 0;
+  /** The size of the pending batches. */
+  bytes = 0;
   private writing = false;
   private isOver = false;
   /** The number of the log's final frame, once no further one will come. */
@@ -145,6 +148,7 @@ export class WriteBehind {
         rows: new Map(),
         frames: [],
         bytes: 0,
+        writtenRows: 0,
         seq,
         shortLived: new Set(),
         deletions: [],
@@ -311,11 +315,16 @@ export class WriteBehind {
     sync: boolean,
     done: CompletionCallback,
   ): void {
-    const rows = pending?.rows.values() ?? [].values();
+    // A retry goes on after the last written part, because second copies would fill a scarce disk.
+    const rows = pending?.rows.values().drop(pending.writtenRows) ?? [].values();
     const writePart = (mostBytes: number): void => {
       const batch = this.database.batch();
       if (fill(batch, rows, mostBytes))
-        return batch.write(false, (error) => (error === null ? writePart(mostBytes) : done(error)));
+        return batch.write(false, (error) => {
+          if (error !== null) return done(error);
+          pending!.writtenRows += batch.length;
+          writePart(mostBytes);
+        });
       putAppliedLogSeq(batch, seq, seq !== this.finalSeq);
       batch.write(sync, done);
     };

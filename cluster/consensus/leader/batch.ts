@@ -35,6 +35,7 @@ import {
 } from '../../versions/index.js';
 import { hasChosenRecord } from '../acceptor/pending.js';
 import { estimateProposedKeyBytes, type ProposedKeyWrite } from '../proposal.js';
+import { WRITE_LACKS_ROOM_FAILURE, WRITE_TOO_LARGE_FAILURE } from '../refusals.js';
 import { REPLY_NOT_KEPT_MARKER, ReplyLog, replyLogLifeMs } from '../reply-log.js';
 import { hasUnseenPaxosVersion } from '../serial-names.js';
 import { isOrderedExactlyOnceTask, notAppliedFailure, type Task } from '../task.js';
@@ -132,9 +133,21 @@ export abstract class Batch {
     this.begunMs = world.elapsedMs();
   }
 
-  /** Whether the proposal is too large for a message between nodes. */
+  /**
+   * Whether the proposal is too large for a message between nodes, or for the free space of a majority. It
+   * could then be neither chosen nor dropped, and would block the register. The disks' reserves have room for
+   * an ordinary one.
+   */
   get isTooLarge(): boolean {
-    return this.bytes > MAX_PROPOSAL_BYTES;
+    const { bytes } = this;
+    if (bytes > MAX_PROPOSAL_BYTES) return true;
+    const isLong = bytes > TARGET_PROPOSAL_BYTES + REPLY_LOGS_BYTES && this.waiting.length > 0;
+    return isLong && !this.world.fitsDisks(this.state.register, bytes);
+  }
+
+  /** The error for the operation that has made the batch too large. */
+  get sizeFailure(): RequestFailure {
+    return this.bytes > MAX_PROPOSAL_BYTES ? WRITE_TOO_LARGE_FAILURE : WRITE_LACKS_ROOM_FAILURE;
   }
 
   /** Whether the proposal would still fit into a message with these records added. */

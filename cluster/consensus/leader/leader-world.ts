@@ -36,6 +36,8 @@ export interface LeaderContext
   diskLags(): void;
   /** Reports, at a tick, that this node's disk has held up a round briefly. */
   diskDelays(): void;
+  /** Whether enough of the register's replicas have free space for a proposal of this size. */
+  fitsDisks(register: number, bytes: number): boolean;
   readonly scriptClaims: Pick<
     LongScriptPriorityClaims,
     'runBegan' | 'runEnded' | 'scriptEnded' | 'readerWaits' | 'mustWait'

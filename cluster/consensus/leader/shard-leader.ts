@@ -4,7 +4,7 @@ import { NO_BALLOT } from '../../paxos/index.js';
 import { lacksWritableMajority } from '../../rpc/index.js';
 import { type BlockedClientQueues, TasksAwaitingBlockedPops } from '../blocked/blocked-first.js';
 import { BatchWithBlockedClients } from '../blocked/serving-batch.js';
-import { LEADER_DISK_FAILING_ERROR, WRITE_TOO_LARGE_FAILURE } from '../refusals.js';
+import { LEADER_DISK_FAILING_ERROR } from '../refusals.js';
 import type { ReplyLog } from '../reply-log.js';
 import { cacheEntriesOfTasks, isExactlyOnceTask, isReadOperation, type Task } from '../task.js';
 import type { LeaderBatchState } from './batch.js';
@@ -505,7 +505,7 @@ export class ShardLeader extends Leader {
       this.parts.load();
       this.heldTasks.suspended?.spoil();
       // The last operation made the batch too large. Fail it, and run the others again.
-      this.world.end(batch.waiting.pop()!, WRITE_TOO_LARGE_FAILURE);
+      this.world.end(batch.waiting.pop()!, batch.sizeFailure);
       this.queue.putFirst(batch.waiting);
       return this.world.plan(this);
     }

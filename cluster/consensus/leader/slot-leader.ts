@@ -1,6 +1,6 @@
 import type { RecordCacheEntry } from '../../../storage/records/index.js';
 import { slotRegistersSeeAllWrites } from '../../ring/index.js';
-import { LEADER_DISK_FAILING_ERROR, WRITE_TOO_LARGE_FAILURE } from '../refusals.js';
+import { LEADER_DISK_FAILING_ERROR } from '../refusals.js';
 import { cacheEntriesOfTasks, isOrderedExactlyOnceTask, type Task } from '../task.js';
 import type { Batch, LeaderBatchState } from './batch.js';
 import type { BatchInternalKeys, LastProposalKey } from './chain.js';
@@ -142,9 +142,9 @@ export class SlotLeader extends Leader {
   }
 
   /** Fails the last task, which has made the batch too large. The others run again. */
-  private refuseLast({ waiting }: Batch): void {
+  private refuseLast({ waiting, sizeFailure }: Batch): void {
     this.heldTasks.suspended?.spoil();
-    this.world.end(waiting.pop()!, WRITE_TOO_LARGE_FAILURE);
+    this.world.end(waiting.pop()!, sizeFailure);
     this.queue.putFirst(waiting);
     this.world.plan(this);
   }

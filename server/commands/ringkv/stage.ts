@@ -10,7 +10,10 @@ const LIFE_MS = 10 * 60_000;
 export const LARGE_SET_CHUNK_LOST_ERROR =
   'ERR a part of the large value was lost between nodes; the write was not applied';
 
-/** Writes one piece of a long `SET` to a key of the internal database: see `exec/pieces/long-set.ts`. */
+/**
+ * Writes one piece of a long `SET` to a key of the internal database: see `exec/pieces/long-set.ts`. An empty
+ * piece deletes that key.
+ */
 export const kvStageCommand: ServerCommandSpec = {
   name: 'kv.stage',
   arity: 4,
@@ -26,6 +29,7 @@ export const kvStageCommand: ServerCommandSpec = {
     if (call.physical[IMPORT_CHECKPOINT_DB] === undefined)
       return reply.error('ERR KV.STAGE is only for the nodes of a cluster');
     const [, name, offset, bytes] = argv;
+    if (bytes === '') return reply.integer(Number(call.remove(name, IMPORT_CHECKPOINT_DB)));
     if (sliceableTextOfStringValue(call.read(name, IMPORT_CHECKPOINT_DB)).length < Number(offset))
       return reply.error(LARGE_SET_CHUNK_LOST_ERROR);
     call.stagePiece(name, [Number(offset), bytes], call.now + LIFE_MS);

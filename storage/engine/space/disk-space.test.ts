@@ -31,6 +31,7 @@ function disk(sizeBytes: number, tableBytes: number) {
     reserve: () => 'auto',
     isFlushed: () => state.isFlushed,
     isNeeded: () => state.isNeeded,
+    measured: () => {},
     changed: () => {},
     gaveUpBallast: () => {},
   });

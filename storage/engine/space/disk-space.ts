@@ -47,6 +47,7 @@ export interface DiskSpaceMonitorDependencies {
   readonly isFlushed: () => boolean;
   /** Whether the cluster refuses new data for this node's sake. Otherwise the node goes on storing it. */
   readonly isNeeded: () => boolean;
+  readonly measured: (freeBytes: number) => void;
   readonly changed: (pressure: DiskPressure, wasFull: boolean) => void;
   readonly gaveUpBallast: (bytes: number) => void;
 }
@@ -139,6 +140,8 @@ export class DiskSpaceMonitor {
     this.isMeasured = true;
     const step = MEASURE_SHARE * (isFull ? use.freeBytes : spare);
     this.unmeasuredBytes = Math.min(MEASURE_MAX_BYTES, Math.max(MEASURE_MIN_BYTES, step));
+    // A compaction gives back the space of its unfinished tables.
+    this.world.measured(use.freeBytes + use.draftBytes);
     if (this.pressure !== before) changed(this.pressure, wasFull);
     if (isOverdrawn)
       this.makeRoomFor(

@@ -185,3 +185,38 @@ describe.each(['three nodes', 'shards', 'Dynamo mode'])('with %s', (kind) => {
     expect(world.checker.violations).toEqual([]);
   });
 });
+
+describe('a write that needs more than the free space', () => {
+  const NO_ROOM = /OOM the disks have too little free space/;
+  const piece = 'x'.repeat(2_500_000);
+  const large: Command = ['MSET', A, piece, B, piece];
+
+  function setFree(world: SimWorld, nodes: readonly SimNode[], megabytes: number): void {
+    for (const { instance } of nodes) instance!.assembly.fullDisks.setOwnFreeBytes(megabytes * 2 ** 20);
+    world.runFor(NEWS_MS);
+  }
+
+  it.each(['three nodes', 'shards'])('is refused whole with %s, unless a majority has room', (kind) => {
+    const world = formed(kind);
+    const replicas = world.replicasOf(A);
+    for (const roomy of replicas) {
+      setFree(world, replicas, 20);
+      setFree(world, [roomy], 40);
+      const [refusal, ...rest] = ask(world, roomy, large, ['EXISTS', A, B], ['SET', '{t}c', 'small']);
+      expect([String(refusal), rest]).toEqual([expect.stringMatching(NO_ROOM), [0, 'OK']]);
+    }
+    setFree(world, replicas.slice(1), 40);
+    expect(ask(world, replicas[0], large, ['EXISTS', A, B])).toEqual(['OK', 2]);
+    expect(world.checker.violations).toEqual([]);
+  });
+
+  it('leaves no half of a transaction across shards, and blocks no later command', () => {
+    const world = formed('shards');
+    const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
+    setFree(world, world.replicasOf(A), 20);
+    const [outcome] = ask(world, world.nodes[0], [...large, ...keys.flatMap((key) => [key, '1'])]);
+    expect(String(outcome)).toMatch(NO_ROOM);
+    expect(ask(world, world.nodes[0], ['EXISTS', A, B, ...keys], ['SET', A, '1'])).toEqual([0, 'OK']);
+    expect(world.checker.violations).toEqual([]);
+  });
+});

@@ -1,6 +1,9 @@
 import { hashTagOfSlot, slotOf } from '../../../../cluster/ring/index.js';
 import { FailureEffect, RequestFailure } from '../../../../cluster/rpc/index.js';
-import { freeArgumentChunksUpTo, type ReplyBytes, sliceOfArgument } from '../../../protocol/resp/index.js';
+import { DISK_FULL_ERROR } from '../../../call/index.js';
+import type { CommandTableEntry } from '../../../command-table/index.js';
+import { freeArgumentChunksUpTo, sliceOfArgument } from '../../../protocol/resp/index.js';
+import type { ReplyCallback } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import { PiecewiseCommand } from './pieces.js';
 
@@ -9,6 +12,7 @@ import { PiecewiseCommand } from './pieces.js';
  * chunks. Tests lower both.
  */
 export const CHUNKED_SET_COMMAND_SIZES = { aboveBytes: 4 << 20, pieceBytes: 1 << 20 };
+const DISK_ERROR_CODES = ['OOM', 'MISCONF'];
 
 /** Whether the command's value is written in pieces. Such a command runs alone on its connection. */
 export function needsChunkedValueWrite({ row, argv, server, isStaged }: CommandRun): boolean {
@@ -31,13 +35,18 @@ export class ChunkedSetCommand extends PiecewiseCommand {
   private readonly bytes = this.whole.command.argv[this.valueAt].length;
   private readonly name =
     `${hashTagOfSlot(slotOf(this.whole.command.argv[1]))}staged ${this.executor.coordinator.uniqueName()} ${this.bytes}`;
+  private readonly stageRow = this.executor.server.table.named('kv.stage')!;
   private stagedBytes = 0;
 
   protected begin(_ran: () => void, ended: () => void): boolean {
-    const { executor, whole, name, stagedBytes: from } = this;
-    const { server } = executor;
-    const { command } = whole;
+    const { name, stagedBytes: from } = this;
+    const { command } = this.whole;
     const isLast = from >= this.bytes;
+    // The rest of the value must not take the reserve, which is for deletes.
+    if (!isLast && !command.client.isLoader && command.server.fullDisks.refuses(slotOf(name))) {
+      this.failure ??= RequestFailure.of(DISK_FULL_ERROR);
+      return false;
+    }
     if (isLast) this.at = this.length;
     this.stagedBytes += CHUNKED_SET_COMMAND_SIZES.pieceBytes;
     const argv = isLast
@@ -45,18 +54,28 @@ export class ChunkedSetCommand extends PiecewiseCommand {
       : ['KV.STAGE', name, String(from), sliceOfArgument(command.argv, this.valueAt, from, this.stagedBytes)];
     // The staged pieces take memory again until they are stored.
     freeArgumentChunksUpTo(command.argv, this.valueAt, from);
-    const done = (reply: ReplyBytes): void => {
+    this.send(argv, isLast ? command.row : this.stageRow, (reply) => {
       const failure = RequestFailure.inReply(reply);
       if (isLast) command.reply.raw(reply);
       else if (failure !== undefined)
         this.failure = RequestFailure.of(failure.reason, FailureEffect.NotApplied);
       ended();
-    };
-    const part = executor.partOf(whole, argv, done, isLast ? command.row : server.table.named('kv.stage')!);
-    part.now = server.nowMs();
-    part.command.startedAt = server.preciseNow();
+    });
+    return true;
+  }
+
+  /** No client can delete the staged pieces, so they would keep a disk full until they expire. */
+  protected override answer(): void {
+    if (!DISK_ERROR_CODES.includes(this.failure?.code ?? '')) return super.answer();
+    this.send(['KV.STAGE', this.name, '0', ''], this.stageRow, () => super.answer());
+  }
+
+  private send(argv: readonly string[], row: CommandTableEntry, done: ReplyCallback): void {
+    const { executor } = this;
+    const part = executor.partOf(this.whole, argv, done, row);
+    part.now = executor.server.nowMs();
+    part.command.startedAt = executor.server.preciseNow();
     part.command.makeStaged();
     executor.admit(part);
-    return true;
   }
 }
