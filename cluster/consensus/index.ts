@@ -24,7 +24,7 @@ export { SlotRanges } from './leader-reads/slot-ranges.js';
 export { LeasedReads } from './read-lease/leased-reads.js';
 export { ReadLeases } from './read-lease/read-leases.js';
 export { VoteRecovery } from './recovery/vote-recovery.js';
-export { isWriteSizeFailure } from './refusals.js';
+export { WRITE_LACKS_ROOM_FAILURE, WRITE_TOO_LARGE_FAILURE } from './refusals.js';
 export { PaxosRegisters } from './registers.js';
 export { replyLogLifeMs } from './reply-log.js';
 export { PaxosVersionWriterNames } from './serial-names.js';

@@ -8,6 +8,8 @@ import type { FullDiskState } from './member-view.js';
  * in tables before the log is emptied. The rest allows for gossip that is a moment old.
  */
 const WRITE_ROOM_TIMES = 5;
+/** The reserve has room for a write of this size, which may be a delete. */
+const ORDINARY_WRITE_BYTES = 4 << 20;
 /** With so much free space the largest write fits, and a member does not gossip the figure. */
 const AMPLE_FREE_BYTES = 3 * 2 ** 30;
 /** The gossiped figure has this many steps for each doubling, so that it seldom changes. */
@@ -34,6 +36,7 @@ export class FullDisks implements NodePart {
   private needed: readonly PeerId[] = [];
   /** The needed members whose room is left for deletes. */
   private spent: readonly PeerId[] = [];
+  private readonly heldPieces: (() => void)[] = [];
   private isFormed = false;
 
   constructor(
@@ -67,11 +70,17 @@ export class FullDisks implements NodePart {
 
   /** False if the slot has no majority without the members that lack room for a write of this size. */
   fits(slot: number, writeBytes: number): boolean {
+    if (writeBytes <= ORDINARY_WRITE_BYTES) return true;
     const topology = this.context.topology();
     const lacksRoom = (member: PeerId): boolean =>
       (this.freeBytesOf(member) ?? Number.POSITIVE_INFINITY) < WRITE_ROOM_TIMES * writeBytes;
     const lacking = topology.replicas(slot).filter(lacksRoom).length;
     return lacking === 0 || topology.liveReplicas(slot) - lacking >= topology.majorityOf(slot);
+  }
+
+  /** Lets the next piece of a write that has begun wait until `holdsWrites` is false again. */
+  holdPiece(piece: () => void): void {
+    this.heldPieces.push(piece);
   }
 
   /** Whether commands that add data to this slot are refused. Without a slot, whether that is so for any. */
@@ -132,7 +141,9 @@ export class FullDisks implements NodePart {
     this.refusedSlots = 0;
     for (const { slot, count } of topology.samples) if (this.refuses(slot)) this.refusedSlots += count;
     if (hasRefused !== this.refusedSlots > 0) this.report();
-    if (hasHeld && !this.holdsWrites) this.onRoom();
+    if (!hasHeld || this.holdsWrites) return;
+    this.onRoom();
+    for (const piece of this.heldPieces.splice(0)) piece();
   }
 
   private report(): void {

@@ -97,6 +97,8 @@ export interface CoordinatorRequest extends CoordinatorRequestOrigin {
   readonly isAheadOfClient?: boolean;
   /** After `run`, the memory that the request has taken for its reply. */
   readonly builtBytes?: number;
+  /** The size of the arguments of the request's commands. */
+  readonly argumentBytes?: number;
   /** After `run`, true if the step has had no effect, and must go back to its sender for more memory. */
   readonly outgrowsStep?: boolean;
   /** For a client's plain write of one key, the queue that keeps the sender's writes to a slot in order. */

@@ -204,7 +204,10 @@ export interface ServerContext {
   readonly blocking: BlockingCommandRunner;
   /** Enforces `maxmemory`. */
   readonly memory: Eviction;
-  readonly fullDisks: Pick<FullDisks, 'isOwnFull' | 'refusedSlots' | 'holdsWrites' | 'refuses' | 'isSpent'>;
+  readonly fullDisks: Pick<
+    FullDisks,
+    'isOwnFull' | 'refusedSlots' | 'holdsWrites' | 'refuses' | 'isSpent' | 'fits' | 'holdPiece'
+  >;
   readonly hotKeys: HotKeys;
   readonly hotReads: HotKeyCache;
   readonly scripts: ScriptCache;

@@ -92,6 +92,7 @@ beforeEach(() => {
     topology: () => ({ unsharded: false, shardOf: (slot: number) => slot }),
     progress: { cutoff: () => Number.POSITIVE_INFINITY },
     elapsedMs: () => elapsed,
+    fitsDisks: () => true,
     replyRoom: { holdsBackInRegister: () => false, ran: () => {} },
     runs: (_: Batch, operation: Operation) => {
       running = operation;

@@ -123,6 +123,8 @@ export abstract class Batch {
   /** The time (`Clock.elapsed`) at which the batch began. */
   readonly begunMs: number;
   private moves: LargeValueRenameTracker | undefined;
+  /** A task whose writes need more free space than a majority of the replicas has. */
+  private outgrowsDisks: Task | undefined;
   private running: { task: Task; wrote: boolean } | undefined;
 
   constructor(
@@ -135,19 +137,30 @@ export abstract class Batch {
 
   /**
    * Whether the proposal is too large for a message between nodes, or for the free space of a majority. It
-   * could then be neither chosen nor dropped, and would block the register. The disks' reserves have room for
-   * an ordinary one.
+   * could then be neither chosen nor dropped, and would block the register.
    */
   get isTooLarge(): boolean {
-    const { bytes } = this;
-    if (bytes > MAX_PROPOSAL_BYTES) return true;
-    const isLong = bytes > TARGET_PROPOSAL_BYTES + REPLY_LOGS_BYTES && this.waiting.length > 0;
-    return isLong && !this.world.fitsDisks(this.state.register, bytes);
+    return this.bytes > MAX_PROPOSAL_BYTES || this.outgrowsDisksAt >= 0;
   }
 
-  /** The error for the operation that has made the batch too large. */
-  get sizeFailure(): RequestFailure {
-    return this.bytes > MAX_PROPOSAL_BYTES ? WRITE_TOO_LARGE_FAILURE : WRITE_LACKS_ROOM_FAILURE;
+  private get outgrowsDisksAt(): number {
+    return this.outgrowsDisks === undefined ? -1 : this.waiting.indexOf(this.outgrowsDisks);
+  }
+
+  /** Fails the task that has made the batch too large. The others stay in `waiting`. */
+  refuseOversized(): void {
+    const { outgrowsDisksAt: at, waiting, world } = this;
+    if (at < 0) world.end(waiting.pop()!, WRITE_TOO_LARGE_FAILURE);
+    else world.end(waiting.splice(at, 1)[0], WRITE_LACKS_ROOM_FAILURE);
+  }
+
+  /** `addedBytes` misses the elements that a write replaces, so its arguments count too. */
+  private checkDisks(task: Task, addedBytes: number): void {
+    const { partStep, argumentBytes = 0 } = task.operation.request;
+    // Once a transaction across shards has stored its parts, none may be refused. So it needs room for both.
+    if (partStep !== undefined && partStep.kind !== 'store') return;
+    const bytes = Math.max(addedBytes, argumentBytes) * (partStep === undefined ? 1 : 2);
+    if (!this.world.fitsDisks(this.state.register, bytes)) this.outgrowsDisks = task;
   }
 
   /** Whether the proposal would still fit into a message with these records added. */
@@ -223,6 +236,7 @@ export abstract class Batch {
     replyLog.moveLongAnswers((number, answer) => {
       const { store } = this.world;
       if (this.bytes + answer.length + REPLY_LOGS_BYTES > MAX_PROPOSAL_BYTES) return false;
+      if (!this.world.fitsDisks(this.state.register, answer.length)) return false;
       const entry = store.pin(replyLogEntry.db, replyLogEntry.slot, longReplyKey(replyLogEntry, number));
       this.put(entry, answer, this.replyLogExpiry);
       store.unpin(entry);
@@ -336,7 +350,9 @@ export abstract class Batch {
     const changes = parts?.changes;
     operation.parts = parts;
     this.running = { task, wrote: false };
+    const bytesBefore = this.bytes;
     this.execute(task);
+    if (this.running.wrote) this.checkDisks(task, this.bytes - bytesBefore);
     task.hasRun ||= operation.obtain === null;
     if (task.hasRun) this.world.replyRoom.ran(operation);
     const wrote = this.running.wrote || parts?.changes !== changes;

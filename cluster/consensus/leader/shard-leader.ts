@@ -504,8 +504,7 @@ export class ShardLeader extends Leader {
       this.forgetUnchosen();
       this.parts.load();
       this.heldTasks.suspended?.spoil();
-      // The last operation made the batch too large. Fail it, and run the others again.
-      this.world.end(batch.waiting.pop()!, batch.sizeFailure);
+      batch.refuseOversized();
       this.queue.putFirst(batch.waiting);
       return this.world.plan(this);
     }

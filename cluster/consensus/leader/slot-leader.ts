@@ -135,17 +135,17 @@ export class SlotLeader extends Leader {
     batch.run();
     this.hasMoreWork = batch.isFull || this.queue.waiting.length > 0;
     this.queue.putFirst(batch.again);
-    if (batch.isTooLarge) this.refuseLast(batch);
+    if (batch.isTooLarge) this.refuseOversized(batch);
     else if (batch.waiting.length > 0) this.proposeAll(batch, internal.chain);
     else if (othersWait || this.scanningSteps.length > 0 || batch.again.length < tasks.length)
       world.plan(this);
   }
 
-  /** Fails the last task, which has made the batch too large. The others run again. */
-  private refuseLast({ waiting, sizeFailure }: Batch): void {
+  /** Fails the task that has made the batch too large. The others run again. */
+  private refuseOversized(batch: Batch): void {
     this.heldTasks.suspended?.spoil();
-    this.world.end(waiting.pop()!, sizeFailure);
-    this.queue.putFirst(waiting);
+    batch.refuseOversized();
+    this.queue.putFirst(batch.waiting);
     this.world.plan(this);
   }
 
@@ -176,7 +176,7 @@ export class SlotLeader extends Leader {
     batch.run();
     this.queue.putFirst(batch.again);
     this.queue.putAside(batch.beaten);
-    if (batch.isTooLarge) return this.refuseLast(batch);
+    if (batch.isTooLarge) return this.refuseOversized(batch);
     if (batch.written.size > 0) return this.proposeAll(batch, internal.chain);
     // `UnorderedSlotTaskBatch.place` has let only confirmed tasks through, and none of their records needed a
     // rewrite.

@@ -43,6 +43,7 @@ import {
   runFlush,
   SWAPDB_IN_CLUSTER_ERROR,
 } from './flush.js';
+import { argumentMemoryBytes } from './request-memory.js';
 import { RoutableRequest } from './routable.js';
 import { RemoteSlowLogClient } from './run-times/sender.js';
 import { scriptRetrySawDifferentTime } from './scripts/first-key.js';
@@ -192,6 +193,10 @@ export abstract class AtomicRun extends RoutableRequest implements EnclosingRequ
 
   mayBuildLongReply(hasLarge: boolean): boolean {
     return this.withKeys.some(({ row, argv }) => row.mayReplyAtLength(argv, hasLarge));
+  }
+
+  get argumentBytes(): number {
+    return this.input.queued.reduce((bytes, { argv }) => bytes + argumentMemoryBytes(argv, 0), 0);
   }
 
   get builtBytes(): number {

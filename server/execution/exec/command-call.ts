@@ -51,6 +51,7 @@ import {
   replyWithForwarderCachedValues,
 } from './held-value.js';
 import { PausedComputation } from './pieces/paused-work.js';
+import { argumentMemoryBytes } from './request-memory.js';
 import { RoutableRequest } from './routable.js';
 import { type HandlerOutcome, runHandler } from './run-handler.js';
 import { markStatsRecordedByPeer } from './run-times/remote-runs.js';
@@ -61,11 +62,6 @@ import { COMMAND_MEMORY_ERROR_PREFIX, RequestMemoryMeter } from './working-set.j
 
 export type CallProgressListener = CallOwnerProgressListener<CommandCall>;
 export type ReplyCallback = (reply: ReplyBytes) => void;
-
-/** Returns the call of a handler's command. A command with keys inside a transaction or script has none. */
-export function commandCallOf(command: CommandRun): CommandCall {
-  return command.call as CommandCall;
-}
 
 /**
  * The request for one command: it is routed or forwarded, runs its `command` when the records are at hand,
@@ -257,6 +253,10 @@ export class CommandCall extends RoutableRequest implements EnclosingCommandCall
 
   get isAheadOfClient(): boolean {
     return this.owner.isBehind === true;
+  }
+
+  get argumentBytes(): number {
+    return argumentMemoryBytes(this.command.argv, 0);
   }
 
   get builtBytes(): number {

@@ -112,3 +112,8 @@ export abstract class ExecHost {
 export function commandListenerForReplyCallback(done: ReplyCallback): CallProgressListener {
   return { finished: (call) => done(call.command.reply.take()) };
 }
+
+/** Returns the call of a handler's command. A command with keys inside a transaction or script has none. */
+export function commandCallOf(command: CommandRun): CommandCall {
+  return command.call as CommandCall;
+}

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { FullDiskState } from '../../../../cluster/membership/member-view.js';
 import { DISK_FULL_ERROR } from '../../../../server/call/index.js';
 import { ClientLink, type Command, type Reply } from '../../commands/client-link.js';
@@ -218,5 +218,63 @@ describe('a write that needs more than the free space', () => {
     expect(String(outcome)).toMatch(NO_ROOM);
     expect(ask(world, world.nodes[0], ['EXISTS', A, B, ...keys], ['SET', A, '1'])).toEqual([0, 'OK']);
     expect(world.checker.violations).toEqual([]);
+  });
+
+  it('does not refuse a part of a transaction across shards once the others may have run', () => {
+    const world = formed('shards');
+    const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
+    ask(world, world.nodes[0], large);
+    setFree(world, world.replicasOf(A), 20);
+    const copies = [A, B].map((key) => ['COPY', key, `${key} copy`]);
+    const sets = keys.map((key) => ['SET', key, '1']);
+    const replies = ask(world, world.nodes[0], ['MULTI'], ...copies, ...sets, ['EXEC']);
+    expect(replies.at(-1)).toEqual([1, 1, ...sets.map(() => 'OK')]);
+  });
+
+  it('counts the elements that it replaces, but not its reply', () => {
+    const world = formed('three nodes');
+    const [node] = world.nodes;
+    const fields = (letter: string): string[] =>
+      Array.from({ length: 500 }, (_, i) => [`${i}`, letter.repeat(10_000)]).flat();
+    ask(world, node, ['HSET', A, ...fields('a')], ['SET', B, piece + piece]);
+    setFree(world, world.nodes, 20);
+    for (const client of world.nodes)
+      expect(String(ask(world, client, ['HSET', A, ...fields('b')]))).toMatch(NO_ROOM);
+    for (const client of world.nodes) {
+      const [value] = ask(world, client, ['GETDEL', B]);
+      expect(String(value).length).toBe(2 * piece.length);
+      expect(ask(world, client, ['SET', B, piece + piece])).toEqual(['OK']);
+    }
+  });
+
+  it('is refused on one node before a flush in its transaction has taken effect', () => {
+    const world = formed('one node');
+    const [node] = world.nodes;
+    ask(world, node, ['SET', 'kept', '1']);
+    setFree(world, [node], 20);
+    expect(String(ask(world, node, ['MULTI'], ['FLUSHALL'], large, ['EXEC']).at(-1))).toMatch(NO_ROOM);
+    expect(ask(world, node, ['KEYS', '*'])).toEqual([['kept']]);
+  });
+
+  it.each([
+    [null, 'OK'],
+    ['full', REFUSED],
+  ] as const)('lets a long SET wait for a compaction, after which the disk is %s', (fill, outcome) => {
+    const world = formed('one node');
+    const [node] = world.nodes;
+    const { store, assembly } = node.instance!;
+    let replies: readonly Reply[] | undefined;
+    const put = store.put.bind(store);
+    vi.spyOn(store, 'put').mockImplementationOnce((...first) => {
+      assembly.fullDisks.setOwn('behind');
+      return put(...first);
+    });
+    new ClientLink(node).send([['SET', A, piece.repeat(4)]], (all) => {
+      replies = all;
+    });
+    world.runFor(NEWS_MS);
+    expect(replies).toBeUndefined();
+    setFull(world, [node], fill);
+    expect(replies).toEqual([outcome]);
   });
 });

@@ -1,7 +1,7 @@
 // The requests that a shard's leader runs for its *part* (its share of the commands) of a request across
 // shards: read it, store it in the shard's queue, or run it.
 
-import { expiresBetween, isWriteSizeFailure, SlotRanges } from '../../../../cluster/consensus/index.js';
+import { expiresBetween, SlotRanges, WRITE_TOO_LARGE_FAILURE } from '../../../../cluster/consensus/index.js';
 import {
   DataNotLoaded,
   hasLargeValue,
@@ -312,8 +312,8 @@ export class PrepareSubtransactionRequest extends CommandsStep {
   }
 }
 
-/** The stages whose writes were too large, with that error. They run again without their commands. */
-const oversized = new Map<string, RequestFailure>();
+/** The stages whose writes did not fit into a proposal. They run again without their commands. */
+const oversized = new Set<string>();
 
 const notApplied = ({ line }: RequestFailure): string =>
   `-${stripNothingAppliedSuffix(line)}; this command was not applied\r\n`;
@@ -379,13 +379,12 @@ export class SubtransactionRunner extends CommandsStep {
 
   override fixedReply(command: QueuedCommand): ReplyBytes | undefined {
     if (isValidFlush(command)) return OK;
-    const refusal = oversized.get(this.name);
-    return refusal === undefined ? this.errors.get(command) : notApplied(refusal);
+    return oversized.has(this.name) ? notApplied(WRITE_TOO_LARGE_FAILURE) : this.errors.get(command);
   }
 
   override finish(failure: RequestFailure | null): void {
-    if (failure === null) oversized.delete(this.name);
-    else if (isWriteSizeFailure(failure)) oversized.set(this.name, failure);
+    if (failure === WRITE_TOO_LARGE_FAILURE) oversized.add(this.name);
+    else if (failure === null) oversized.delete(this.name);
     super.finish(failure);
   }
 

@@ -21,9 +21,9 @@ import {
   type ReplyBytes,
 } from '../../../protocol/resp/index.js';
 import { NIL_REPLIES } from '../across-shards/stream-pieces.js';
-import { type CommandCall, commandCallOf, type ReplyCallback } from '../command-call.js';
+import type { CommandCall, ReplyCallback } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
-import { commandListenerForReplyCallback } from '../exec-host.js';
+import { commandCallOf, commandListenerForReplyCallback } from '../exec-host.js';
 import type { Executor } from '../executor.js';
 import { isRequestPromotedToConsensus, useConsensusIfMultiKey } from '../promotion.js';
 import { keysAllowAtomicWrite, RequestForwardedToCoordinator, routeRequest } from '../router.js';

@@ -37,15 +37,19 @@ export class ChunkedSetCommand extends PiecewiseCommand {
     `${hashTagOfSlot(slotOf(this.whole.command.argv[1]))}staged ${this.executor.coordinator.uniqueName()} ${this.bytes}`;
   private readonly stageRow = this.executor.server.table.named('kv.stage')!;
   private stagedBytes = 0;
+  private lacksRoom = false;
 
   protected begin(_ran: () => void, ended: () => void): boolean {
     const { name, stagedBytes: from } = this;
     const { command } = this.whole;
     const isLast = from >= this.bytes;
+    const { fullDisks } = command.server;
     // The rest of the value must not take the reserve, which is for deletes.
-    if (!isLast && !command.client.isLoader && command.server.fullDisks.refuses(slotOf(name))) {
-      this.failure ??= RequestFailure.of(DISK_FULL_ERROR);
-      return false;
+    if (!isLast && !command.client.isLoader && fullDisks.refuses(slotOf(name))) {
+      this.lacksRoom = !fullDisks.holdsWrites;
+      if (this.lacksRoom) this.failure = RequestFailure.of(DISK_FULL_ERROR);
+      else fullDisks.holdPiece(ended);
+      return !this.lacksRoom;
     }
     if (isLast) this.at = this.length;
     this.stagedBytes += CHUNKED_SET_COMMAND_SIZES.pieceBytes;
@@ -56,6 +60,7 @@ export class ChunkedSetCommand extends PiecewiseCommand {
     freeArgumentChunksUpTo(command.argv, this.valueAt, from);
     this.send(argv, isLast ? command.row : this.stageRow, (reply) => {
       const failure = RequestFailure.inReply(reply);
+      this.lacksRoom ||= DISK_ERROR_CODES.includes(failure?.code ?? '');
       if (isLast) command.reply.raw(reply);
       else if (failure !== undefined)
         this.failure = RequestFailure.of(failure.reason, FailureEffect.NotApplied);
@@ -66,7 +71,7 @@ export class ChunkedSetCommand extends PiecewiseCommand {
 
   /** No client can delete the staged pieces, so they would keep a disk full until they expire. */
   protected override answer(): void {
-    if (!DISK_ERROR_CODES.includes(this.failure?.code ?? '')) return super.answer();
+    if (!this.lacksRoom) return super.answer();
     this.send(['KV.STAGE', this.name, '0', ''], this.stageRow, () => super.answer());
   }
 

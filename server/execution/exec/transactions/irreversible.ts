@@ -3,6 +3,7 @@
 // *irreversible*: the node insists on its commit instead of undoing half of it
 // (`storage/records/commit/commit-guard.ts`).
 
+import { WRITE_LACKS_ROOM_FAILURE } from '../../../../cluster/consensus/index.js';
 import type { WriteOverlay } from '../../../../cluster/replication/index.js';
 import { FailureEffect, RequestFailure } from '../../../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../../../storage/values/index.js';
@@ -15,7 +16,7 @@ export function runsOnSingleNode({ executor, operation, incoming }: AtomicRun): 
 
 /**
  * Call it before the run's writes take effect, with their overlay if they have one. Returns a failure if the
- * run is irreversible, and the disk is refusing writes already.
+ * run is irreversible, and the disk is refusing writes already or has no room for it.
  */
 export function checkDiskForIrreversibleCommit(
   run: AtomicRun,
@@ -28,6 +29,7 @@ export function checkDiskForIrreversibleCommit(
       `MISCONF Errors writing to disk: ${store.writeError.message}`,
       FailureEffect.NotApplied,
     );
+  if (!run.executor.server.fullDisks.fits(0, run.argumentBytes)) return WRITE_LACKS_ROOM_FAILURE;
   store.guard.insist();
   return null;
 }

@@ -14,8 +14,8 @@ import { logAclDenial, searchRefusalAtExec, searchRefusalInMulti } from '../../.
 import { parseInt32 } from '../../../protocol/formats/index.js';
 import { Refusal, stripNothingAppliedSuffix } from '../../../protocol/resp/index.js';
 import type { AtomicRunCommands } from '../call-codec.js';
-import { commandCallOf } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
+import { commandCallOf } from '../exec-host.js';
 import type { Executor } from '../executor.js';
 import { ArgumentMemoryMeter, argumentMemoryBytes, ZERO_REQUEST_SIZE } from '../request-memory.js';
 import { keysAllowAtomicWrite } from '../router.js';

@@ -15,9 +15,9 @@ import {
   type ForwardedClientState,
   MALFORMED_PEER_ANSWER_FAILURE,
 } from '../call-codec.js';
-import { commandCallOf } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { ExecHost } from '../exec-host.js';
+import { commandCallOf } from '../exec-host.js';
 import { RoutableRequest } from '../routable.js';
 import { measureRequestMemoryAndRoute } from '../router.js';
 
