@@ -108,7 +108,8 @@ describe('records that are damaged on a node alone', () => {
     await until(async () => (await client.command('GET', 'c')) === '$-1\r\n');
     await until(async () => (await client.command('GET', 'd')) === '$-1\r\n');
     expect(await client.command('DBSIZE')).toBe(':0\r\n');
-    expect(await client.figure('unrepaired_corrupt', 'ringkv')).toBe(0);
+    // A walk that began before the flush may list a record again, until the next tick finds it gone.
+    await until(async () => (await client.figure('unrepaired_corrupt', 'ringkv')) === 0);
   });
 });
 
