@@ -17,10 +17,9 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
   it('refuse a write that fits only into the commit log, and take the next', { ...LONG, tags }, async () => {
     const { nodes } = await onSmallDisks(layout);
     const client = await connect(nodes[0]);
+    // On a busy machine the leader may change meanwhile, and the refusal then says that it is in doubt.
     expect(await client.command(...mset(35))).toMatch(
-      layout === 'one node'
-        ? /^-MISCONF .*does not fit/
-        : /^-OOM .*too little free space.*nothing was applied/,
+      layout === 'one node' ? /^-MISCONF .*does not fit/ : /^-OOM .*too little free space/,
     );
     expect(await client.command(...mset(5))).toBe(OK);
     expect(await client.command('DBSIZE')).toBe(`:${5 * VALUES_PER_MB}\r\n`);

@@ -187,7 +187,7 @@ describe.each(['three nodes', 'shards', 'Dynamo mode'])('with %s', (kind) => {
 });
 
 describe('a write that needs more than the free space', () => {
-  const NO_ROOM = /OOM the disks have too little free space/;
+  const NO_ROOM = /OOM the disks have too little free space.*nothing was applied/;
   const piece = 'x'.repeat(2_500_000);
   const large: Command = ['MSET', A, piece, B, piece];
 
