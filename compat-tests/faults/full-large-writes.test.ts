@@ -2,7 +2,17 @@
 import { describe, expect, it } from 'vitest';
 import { LAYOUTS } from '../harness/layouts.js';
 import { HAS_SMALL_DISKS } from '../harness/small-disk.js';
-import { connect, FULL, LONG, noise, note, OK, onSmallDisks, takesWrites } from './small-disks.js';
+import {
+  connect,
+  FULL,
+  LONG,
+  noise,
+  note,
+  OK,
+  onSmallDisks,
+  ROOM_WITHIN_MS,
+  takesWrites,
+} from './small-disks.js';
 
 const VALUES_PER_MB = 21;
 
@@ -34,7 +44,7 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     for (const node of nodes) {
       const freeMb = async () =>
         Number(/disk_free_bytes:(\d+)/.exec(await node.command('INFO'))![1]) / 2 ** 20;
-      await expect.poll(freeMb, { timeout: 90_000, interval: 500 }).toBeGreaterThan(45);
+      await expect.poll(freeMb, { timeout: ROOM_WITHIN_MS, interval: 500 }).toBeGreaterThan(45);
     }
     await takesWrites(nodes);
     expect(await client.command('SET', 'k', value(6))).toBe(OK);

@@ -100,6 +100,8 @@ export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
  * links proposals (`chain.ts`).
  */
 const REPLY_LOGS_BYTES = 3 << 20;
+/** A part of a transaction across shards is written twice: when it is stored, and when it runs. */
+const PART_WRITES = 2;
 
 const holdsLargeValue = ({ record }: RecordCacheEntry): boolean => hasLargeValue(record);
 
@@ -154,12 +156,15 @@ export abstract class Batch {
     else world.end(waiting.splice(at, 1)[0], WRITE_LACKS_ROOM_FAILURE);
   }
 
-  /** `addedBytes` misses the elements that a write replaces, so its arguments count too. */
+  /**
+   * Notes the task if the disks lack room for its writes. `addedBytes` is only the growth of its keys, so the
+   * size of its arguments stands in for the elements that it replaces.
+   */
   private checkDisks(task: Task, addedBytes: number): void {
     const { partStep, argumentBytes = 0 } = task.operation.request;
-    // Once a transaction across shards has stored its parts, none may be refused. So it needs room for both.
+    // A transaction across shards can be refused only while it stores its parts, not when they run.
     if (partStep !== undefined && partStep.kind !== 'store') return;
-    const bytes = Math.max(addedBytes, argumentBytes) * (partStep === undefined ? 1 : 2);
+    const bytes = Math.max(addedBytes, argumentBytes) * (partStep === undefined ? 1 : PART_WRITES);
     if (!this.world.fitsDisks(this.state.register, bytes)) this.outgrowsDisks = task;
   }
 

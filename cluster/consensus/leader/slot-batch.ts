@@ -39,7 +39,7 @@ export class UnorderedSlotTaskBatch extends Batch {
     const most = this.bytes + TARGET_PROPOSAL_BYTES;
     for (const task of idle) {
       if (later.has(task)) continue;
-      // If the batch is too large, the leader fails the last waiting task, so add none behind it.
+      // If the batch is too large, the leader may fail the last waiting task, so add none behind it.
       if (this.bytes < most && !this.isTooLarge && !this.state.isBlocked(task, task.entries))
         this.place(task);
       else this.again.push(task);
