@@ -4,6 +4,7 @@
  */
 export type ConsistencyLevel = number;
 
+/** The request has chosen no level, so it gets the configured one. */
 export const DEFAULT_CONSISTENCY: ConsistencyLevel = 0;
 export const ONE: ConsistencyLevel = 1;
 export const QUORUM: ConsistencyLevel = -1;

@@ -364,7 +364,7 @@ export class TcpTransport implements Transport, PeerConnectionOwner, DiallerDepe
     if (!verdict.accept) return this.refuse(link, verdict.reason);
     link.peer = verdict.peer;
     link.accepted = true;
-    // The node with the smaller id decides which connection is kept (see `pairing.ts`).
+    // The node with the smaller id waits for the peer's `Accept`, and chooses in `wanted` (see `pairing.ts`).
     if (this.nodeId < link.nodeId) return;
     const current = this.wished.get(link.nodeId) ?? this.byNode.get(link.nodeId);
     if (!shouldAcceptPeerConnection(current, link)) {

@@ -1,5 +1,6 @@
-// Releases up to 0.28.3 took no notice of jumps of the leader's clock. Their checkpoints claim the seconds
-// that a jump skipped. After a step back they wrote no checkpoint, although the log went on.
+// Corrects the checkpoints in continuous backups of releases up to 0.28.3, which took no notice of jumps of
+// the leader's clock. Their checkpoints claim the seconds that a jump skipped. After a step back they wrote
+// no checkpoint, although the log went on.
 
 import '../../../types/index.js';
 import { createHash } from 'node:crypto';
