@@ -88,7 +88,11 @@ export class BlockedClients {
   }
 
   tick(elapsedMs: number): void {
-    if (this.clients.size === 0) return;
+    if (this.clients.size === 0) {
+      // An iterator that stands still would keep the clients that came and went between two ticks.
+      this.polled = this.clients.values();
+      return;
+    }
     const topology = this.topology();
     if (topology !== this.topologyThen || topology.membershipVersion !== this.membershipVersion)
       this.forgottenBy(NO_MEMBER);

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { EventQueue, ProcessClock } from '../../compat-tests/sim/world/sim-clock.js';
 import { SimRandom } from '../../compat-tests/sim/world/sim-random.js';
@@ -307,4 +309,21 @@ it('a client that waits for very many keys regains its place in their queues', (
     for (let i = 0; i < 150_000; i++)
       queues.join({ ...KEY, key: `${i}` }, null, { peer: NODE, id: 1 }, ticket);
   expect(queues.size).toBe(1);
+});
+
+it('frees the clients that came and went between two ticks', async () => {
+  setFlagsFromString('--expose-gc');
+  const world = new World(1);
+  const command = { slots: [KEY.slot], timeoutMs: 0, visit: () => {}, blocked: () => {}, ended: () => {} };
+  const passThrough = () => {
+    const clients = Array.from({ length: 1000 }, () => world.clients.add(command));
+    for (const client of clients) client.end('gone');
+    return clients.map((client) => new WeakRef(client));
+  };
+  const ended = passThrough();
+  world.run(100);
+  await new Promise(setImmediate);
+  runInNewContext('gc')();
+  expect(ended.filter((one) => one.deref() !== undefined).length).toBeLessThan(10);
+  expect(world.clients.size).toBe(0);
 });

@@ -7,6 +7,7 @@ import {
   expiryIndexKey,
   expiryIndexRange,
   hintKey,
+  largeValueRowPrefix,
   lowestDataKey,
   nodeMetadataRowKey,
   parseDataKey,
@@ -145,4 +146,9 @@ it('data, meta and expiry rows never interleave', async () => {
       expect(Buffer.compare(expiryIndexKey(at, encode(one)), lowestDataKey(SLOTS))).toBe(1);
     }),
   );
+});
+
+it('the prefix of a body keeps no memory beyond its own bytes', () => {
+  const prefix = largeValueRowPrefix({ slot: 1, db: 0, hash: 2 }, 3);
+  expect(prefix.buffer.byteLength).toBe(prefix.length);
 });

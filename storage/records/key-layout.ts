@@ -250,7 +250,8 @@ const BODY_BYTES = 8 + 6;
 
 /** Returns the prefix that all row keys of one body share. */
 export function largeValueRowPrefix({ slot, db, hash }: Omit<DataKey, 'key'>, body: number): Buffer {
-  const out = Buffer.allocUnsafe(BODY_BYTES);
+  // A cached body keeps its prefix, which from Node's pool would keep a whole slab of 64 KB in memory.
+  const out = Buffer.alloc(BODY_BYTES);
   out[0] = ELEMENT;
   out.writeUInt16BE(slot, 1);
   out[3] = db;

@@ -98,6 +98,11 @@ export class PageCache {
       else this.remove(page);
     }
   }
+
+  /** Moves the hand. An iterator that stands still keeps each table that its Map has replaced since. */
+  tick(): void {
+    this.hand.next();
+  }
 }
 
 interface Summary extends CachedPage {

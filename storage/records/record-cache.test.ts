@@ -160,3 +160,22 @@ it('frees removed entries while nothing has to be evicted', async () => {
   expect(removed.filter((one) => one.deref() !== undefined).length).toBeLessThan(10);
   expect(kept(cache)).toContain('b');
 });
+
+it('frees removed pages while no page has to be evicted', async () => {
+  setFlagsFromString('--expose-gc');
+  const cache = cacheOf(10_000);
+  const newPage = () => ({ isHot: true, unload: () => {} });
+  const passThrough = () => {
+    const pages = Array.from({ length: 1000 }, newPage);
+    for (const page of pages) cache.pages.add(page, 1);
+    for (const page of pages) cache.pages.remove(page);
+    return pages.map((page) => new WeakRef(page));
+  };
+  cache.pages.add(newPage(), 1);
+  const removed = passThrough();
+  cache.tick();
+  await new Promise(setImmediate);
+  runInNewContext('gc')();
+  expect(removed.filter((one) => one.deref() !== undefined).length).toBeLessThan(10);
+  expect(cache.pages.bytes).toBe(1);
+});

@@ -407,6 +407,7 @@ export class RecordCache {
 
   tick(): void {
     this.sweeps.next();
+    this.pages.tick();
     // An iterator that stands still keeps each table that its Map has replaced since, with all entries.
     if (!this.hasHandMoved) this.hand.next();
     this.hasHandMoved = false;
