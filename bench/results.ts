@@ -8,7 +8,7 @@ import { missing } from './faults/namespaces.js';
 import { commandsOf, emptied, origin, RESULTS, say } from './report.js';
 
 const command = new Command('npm run bench -- results')
-  .description(`Runs the commands that ${RESULTS} names, and replaces all its figures. It takes an hour.`)
+  .description(`Runs the commands that ${RESULTS} names, and replaces all its figures. It takes hours.`)
   .parse();
 
 for (const variable of ['NEWEST_REDIS', 'KVROCKS'])

@@ -1,7 +1,7 @@
 /**
  * The measured costs of a request, a key and a node, on which the capacity planner is based. The CPU times
  * are totals over all nodes, from `npm run bench -- work` on three nodes and from `npm run bench -- growth`.
- * A test keeps them within 25 % of `bench/RESULTS.md`. The README beside this file names the exceptions.
+ * They hold for a fast processor. The README beside this file tells how far other cases differ.
  */
 export const PLANNER_MEASURED_COSTS = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */

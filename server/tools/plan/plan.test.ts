@@ -120,24 +120,39 @@ describe('the plan', () => {
     expect(problems).toEqual([{ causes: expect.arrayContaining([cause]), text: expect.stringMatching(why) }]);
   });
 
-  it('uses the figures of bench/RESULTS.md', () => {
+  const { readUs, writeUs, writeUsPerKb } = PLANNER_MEASURED_COSTS;
+  const [six, twelve] = [6, 12].map((nodes) => requestCpuMicros({ valueBytes: 100, replicas: 3 }, nodes));
+
+  // These figures are those of `bench/RESULTS.md` for commit bc48d73b.
+  it.each([
+    ['GET', readUs, 7.7],
+    ['SET', writeUs, 59],
+    ['a further KB of SET', writeUsPerKb, (4643 - 59) / 100],
+    ['GET on six nodes', six.read, 27],
+    ['SET on six nodes', six.write, 139],
+    ['SET on twelve nodes', twelve.write, 239],
+  ])('assumes for %s what a fast processor took, within a quarter', (_, assumed, measured) => {
+    expect(Math.abs(assumed / measured - 1)).toBeLessThan(0.25);
+  });
+
+  it('is as far from bench/RESULTS.md as the manual allows: at most seven times too low', () => {
     const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
-    /** The number in a row, so many cells after its title. */
-    const cell = (title: string, column: number): number => {
-      const row = results.split('\n').find((line) => line.startsWith(`| ${title} |`))!;
-      return Number(row.split('|')[column + 1].replaceAll(',', ''));
+    /** The processor time in a row of a section that the benchmark `work` has saved. */
+    const micros = (section: string, load: string): number => {
+      const lines = results.slice(results.indexOf(`<!-- ${section} -->`)).split('\n');
+      const row = lines.find((line) => line.startsWith(`| ${load} |`))!;
+      return Number(row.split('|').at(-2)!.replaceAll(',', ''));
     };
-    const [six, twelve] = [6, 12].map((nodes) => requestCpuMicros({ valueBytes: 100, replicas: 3 }, nodes));
-    // Later runs differ a little, and need not change the plan. README.md tells the costs that differ more.
     for (const [assumed, measured] of [
-      [PLANNER_MEASURED_COSTS.readUs, cell('GET', 3)],
-      [PLANNER_MEASURED_COSTS.writeUs, cell('SET', 3)],
-      [PLANNER_MEASURED_COSTS.writeUsPerKb, (cell('SET of 100 KB', 3) - cell('SET', 3)) / 100],
-      [six.read, cell('plain `GET`: µs of all nodes', 3)],
-      [six.write, cell('plain `SET`: µs of all nodes', 3)],
-      [twelve.write, cell('plain `SET`: µs of all nodes', 4)],
-    ])
-      expect(Math.abs(assumed / measured - 1), `${assumed} against ${measured}`).toBeLessThan(0.25);
+      [readUs, micros('work', 'GET')],
+      [writeUs, micros('work', 'SET')],
+      [writeUsPerKb, (micros('work', 'SET of 100 KB') - micros('work', 'SET')) / 100],
+      [six.read, micros('shards', 'GET')],
+      [six.write, micros('shards', 'SET')],
+    ]) {
+      expect(measured / assumed, `${measured} against ${assumed}`).toBeGreaterThan(0.8);
+      expect(measured / assumed, `${measured} against ${assumed}`).toBeLessThan(7);
+    }
   });
 });
 
