@@ -14,7 +14,8 @@ const ROWS_PER_TRIP = 16;
 const TIME_BYTES = 8;
 
 interface Held {
-  readonly key: Buffer;
+  /** The row's key, in latin1. */
+  readonly name: string;
   readonly bytes: number;
   /** The checksum of the damaged bytes, used to avoid storing the same record twice. */
   readonly crc: number;
@@ -64,12 +65,11 @@ export class DamagedRecordQuarantine {
     value.writeDoubleBE(nowMs);
     record.copy(value, TIME_BYTES);
     const held = heldOf(row, value);
-    const name = row.latin1Slice();
-    const before = this.held.get(name);
+    const before = this.held.get(held.name);
     if (before?.crc === held.crc && before.bytes === held.bytes) return false;
-    this.forget(name, before);
+    if (before !== undefined) this.forget(before);
     if (held.bytes > this.maxBytes()) return true;
-    this.add(name, held);
+    this.add(held);
     this.store.putRow(row, value);
     this.trim();
     return true;
@@ -79,35 +79,31 @@ export class DamagedRecordQuarantine {
     const since = this.held;
     this.held = new Map();
     this.heldBytes = 0;
-    for (const one of found.sort((a, b) => a.sinceMs - b.sinceMs)) {
-      const name = one.key.latin1Slice();
-      if (!since.has(name)) this.add(name, one);
-    }
-    for (const [name, one] of since) this.add(name, one);
+    for (const one of found.sort((a, b) => a.sinceMs - b.sinceMs)) if (!since.has(one.name)) this.add(one);
+    for (const one of since.values()) this.add(one);
     this.trim();
   }
 
-  private add(name: string, held: Held): void {
-    this.held.set(name, held);
+  private add(held: Held): void {
+    this.held.set(held.name, held);
     this.heldBytes += held.bytes;
   }
 
-  private forget(name: string, held: Held | undefined): void {
-    if (held === undefined) return;
-    this.held.delete(name);
+  private forget(held: Held): void {
+    this.held.delete(held.name);
     this.heldBytes -= held.bytes;
-    this.store.putRow(held.key, null);
+    this.store.putRow(Buffer.from(held.name, 'latin1'), null);
   }
 
   private trim(): void {
-    for (const [name, held] of this.held) {
+    for (const held of this.held.values()) {
       if (this.held.size <= MAX_ROWS && this.heldBytes <= this.maxBytes()) return;
-      this.forget(name, held);
+      this.forget(held);
     }
   }
 }
 
 function heldOf(key: Buffer, value: Buffer): Held {
   const crc = crc32(value.subarray(TIME_BYTES));
-  return { key: Buffer.from(key), bytes: key.length + value.length, crc, sinceMs: value.readDoubleBE(0) };
+  return { name: key.latin1Slice(), bytes: key.length + value.length, crc, sinceMs: value.readDoubleBE(0) };
 }

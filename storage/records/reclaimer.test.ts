@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterAll, expect, it } from 'vitest';
 import type { CompletionCallback, StorageEngine } from '../engine/index.js';
 import { BodyBench, elementsOf } from './bodies.test-support.js';
@@ -72,4 +74,21 @@ it.each([10, 400, 1500])('keeps up with commits that each free the pages of %i k
   }
   expect(reclaimer.size).toBeLessThan((PAGE_RECLAIM_GRACE_PERIOD.ticks + 4) * keys);
   expect(deleted).toBeGreaterThan(4 * (PAGE_RECLAIM_GRACE_PERIOD.ticks - 6) * keys);
+});
+
+it('keeps no memory of the buffers in which it was given the keys of waiting free lists', async () => {
+  setFlagsFromString('--expose-gc');
+  const reclaimer = new PageReclaimer({} as StorageEngine, { putRow: () => {}, whenSettled: () => {} });
+  const prefix = largeValueRowPrefix({ slot: 0, db: 0, hash: 0 }, 1);
+  const slabs = Array.from({ length: 100 }, (_, journal) => {
+    const key = freedPagesDeletionKey(prefix, journal);
+    reclaimer.add(key, 1);
+    // Other work uses up the rest of the slab.
+    for (let used = 0; used < Buffer.poolSize; used += 1024) Buffer.allocUnsafe(1024);
+    return new WeakRef(key.buffer);
+  });
+  await new Promise(setImmediate);
+  runInNewContext('gc')();
+  expect(slabs.filter((slab) => slab.deref() !== undefined).length).toBeLessThan(10);
+  expect(reclaimer.size).toBe(100);
 });

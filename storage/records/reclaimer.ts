@@ -50,7 +50,8 @@ export interface PageReclaimerHost {
  * frees them, and deleted with the last of them.
  */
 export interface PageFreeListRow {
-  readonly key: Buffer;
+  /** The row's key, in latin1. A waiting `Buffer` from Node's pool would keep a slab of 64 KB in memory. */
+  readonly key: string;
   readonly body: number;
   /** The tick at which the free list's grace period began. It is -Infinity if it has none. */
   readonly since: number;
@@ -60,6 +61,8 @@ export interface PageFreeListRow {
    */
   state: 'waiting' | 'begun' | 'taken back';
 }
+
+const rowKeyOf = ({ key }: PageFreeListRow): Buffer => Buffer.from(key, 'latin1');
 
 interface Hold {
   readonly since: number;
@@ -121,7 +124,7 @@ export class PageReclaimer {
    */
   add(key: Buffer, body: number, isRead = true): PageFreeListRow {
     const freeList: PageFreeListRow = {
-      key,
+      key: key.latin1Slice(),
       body,
       since: isRead ? this.ticks : Number.NEGATIVE_INFINITY,
       state: 'waiting',
@@ -176,7 +179,7 @@ export class PageReclaimer {
     const range = this.unscanned;
     const found = ({ key }: EngineRow): void => {
       this.unscanned = { ...range, from: Buffer.concat([key, Buffer.alloc(1)]) };
-      if (!ownLists.has(key.latin1Slice())) this.add(Buffer.from(key), parsePendingDeletionKey(key).body);
+      if (!ownLists.has(key.latin1Slice())) this.add(key, parsePendingDeletionKey(key).body);
     };
     const end = (error: Error | null): void => {
       if (error === null || ownLists.size > MOST_OWN_LISTS) this.ownLists = undefined;
@@ -199,7 +202,7 @@ export class PageReclaimer {
     // Wait for pending commits first, because one may carry a record that uses the body again.
     this.host.whenSettled((failure) => {
       if (failure !== null) return this.retry(due);
-      const keys = due.map(({ key }) => key);
+      const keys = due.map(rowKeyOf);
       this.engine.getMany(keys, (error, values) => (error ? this.retry(due) : this.clear(due, values, 0, 0)));
     });
   }
@@ -233,24 +236,25 @@ export class PageReclaimer {
       const [freeList, value] = [freeLists[i], values[i]];
       if (freeList.state === 'taken back' || value === undefined) continue;
       freeList.state = 'begun';
-      const { prefix } = parsePendingDeletionKey(freeList.key);
+      const key = rowKeyOf(freeList);
+      const { prefix } = parsePendingDeletionKey(key);
       // An empty value means "all rows" only in the free list of a whole body. A checkpoint's free list has a
       // longer key.
-      if (value.length === 0 && freeList.key.length === prefix.length + 1)
+      if (value.length === 0 && key.length === prefix.length + 1)
         return this.clearAll(freeList, prefix, goOn(i + 1, 0));
       const list = verifyAndStripCrc(value) ?? EMPTY;
       for (; done < list.length; done += ROW_BYTES) {
         if (room-- === 0) return this.host.whenSettled(goOn(i, done));
         this.host.putRow(pageKey(prefix, list.readUIntBE(done, ROW_BYTES)), null);
       }
-      this.host.putRow(freeList.key, null);
+      this.host.putRow(key, null);
     }
     this.host.whenSettled((error) => (error === null ? this.next() : this.retry(freeLists)));
   }
 
   private clearAll(freeList: PageFreeListRow, prefix: Buffer, done: CompletionCallback): void {
     const end = (error: Error | null): void => {
-      if (error === null) this.host.putRow(freeList.key, null);
+      if (error === null) this.host.putRow(rowKeyOf(freeList), null);
       done(error);
     };
     const remove = ({ key }: EngineRow): void => void this.host.putRow(key, null);

@@ -30,7 +30,8 @@ export class WriterIdInternTable {
       throw new Error(`a writer id has ${WRITER_ID_BYTES} bytes, not ${id.length}`);
     const index = this.ids.length;
     this.ids.push(id);
-    this.rawIds.push(Buffer.from(id, 'latin1'));
+    // `Buffer.from` would keep a slab of Node's pool in memory for each writer.
+    this.rawIds.push(Buffer.alloc(WRITER_ID_BYTES, id, 'latin1'));
     this.indexes.set(id, index);
     this.hashA.push(fnv1a(id, 0x811c9dc5));
     this.hashB.push(fnv1a(id, 0x01000193));
