@@ -18,6 +18,7 @@ import {
   BACKUP_LOG_FILE,
   type BackupCheckpoint,
   type BackupGeneration,
+  backupLogsFollowedSameStream,
   isContinuousBackupFolder,
   isLeaderClockBehindBackupLog,
   listBackupGenerations,
@@ -25,7 +26,10 @@ import {
 } from './generation.js';
 import { ContinuousBackupFolder } from './history-folder.js';
 import { BackupLogAppender } from './log-appender.js';
-import { fixOldBackupCheckpointsOnDisk } from './migrations/unchecked-logs.js';
+import {
+  fixOldBackupCheckpointsInMemory,
+  fixOldBackupCheckpointsOnDisk,
+} from './migrations/unchecked-logs.js';
 import { openContinuousBackup } from './open-history.js';
 import { BackupGenerationPruner } from './pruner.js';
 
@@ -372,5 +376,17 @@ describe("a jump of the leader's clock", () => {
     expect(new Set(['a', 'b', ...saved.map(({ id }) => id)]).size).toBe(4);
     expect(await keysIn(newest(old[0].path))).toEqual(['a', 'b']);
     expect(await keysIn(newest(old[1].path))).toEqual(['c', 'b']);
+  });
+
+  it('keeps the streams apart to which a recorder of 0.41.0 gave one id', async () => {
+    const old = [await record('a', 1, 'DEL a', 2), await record('b', 3700, 'DEL c', 3701)];
+    for (const { path, checkpoint } of old)
+      await writeBackupCheckpoint(path, { ...checkpoint, id: '0'.repeat(40) });
+    const listed = () => listBackupGenerations(folder.dir, () => {});
+    const read = listed();
+    await fixOldBackupCheckpointsInMemory(read);
+    expect(backupLogsFollowedSameStream(read[0].checkpoint, read[1].checkpoint)).toBe(false);
+    await fixOldBackupCheckpointsOnDisk(listed());
+    expect(listed()).toEqual(read);
   });
 });

@@ -6,7 +6,7 @@ import '../../../types/index.js';
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { REPLICATION_ID_DIGITS } from '../../../call/index.js';
 import { ReadError, readAof } from '../../../rdb/index.js';
 import {
@@ -22,6 +22,8 @@ import {
 
 const STAMP = /#TS:(\d{1,12})\r\n/g;
 const LONGEST_STAMP_BYTES = 18;
+/** Recorders up to 0.41.0 corrected such checkpoints too, but gave them all this one id. */
+const SHARED_RETIRED_ID = '0'.repeat(REPLICATION_ID_DIGITS);
 
 /** Corrects the checkpoints of such releases in memory, for a reader that may not write to the folder. */
 export async function fixOldBackupCheckpointsInMemory(
@@ -43,7 +45,7 @@ export async function fixOldBackupCheckpointsOnDisk(generations: readonly Backup
 }
 
 function isUnchecked({ checkpoint }: BackupGeneration): boolean {
-  return checkpoint.clockSecond === undefined;
+  return checkpoint.clockSecond === undefined || checkpoint.id === SHARED_RETIRED_ID;
 }
 
 /** Returns an id that no source has. The logs of different streams keep different ids. */
@@ -52,6 +54,7 @@ function retiredId(id: string): string {
 }
 
 async function checked({ path, checkpoint }: BackupGeneration): Promise<BackupCheckpoint> {
+  if (checkpoint.id === SHARED_RETIRED_ID) return { ...checkpoint, id: retiredId(basename(path)) };
   const { lastStamp, logBytes, gaps = [] } = checkpoint;
   const log = join(path, BACKUP_LOG_FILE);
   const found = await stat(log).catch(() => undefined);
