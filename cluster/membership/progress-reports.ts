@@ -17,6 +17,8 @@ const SATURATED_MS = 0.8 * TICK_MS;
  * that it is busy.
  */
 const LONG_TURN_MS = 1.5 * TICK_MS;
+/** With less processor time between two ticks, a long script or command is waiting rather than computing. */
+const COMPUTING_MS = 0.1 * TICK_MS;
 /** A disk or connection that has been occupied for this many ms is overloaded. */
 const OVERLOAD_MS = 200;
 /**
@@ -27,6 +29,12 @@ const DATABASE_SHARE = 0.05;
 /** Reading at least this many records from disk between two ticks counts as progress on queued work. */
 const MANY_LOADS = 256;
 
+interface WatchedNode {
+  readonly members: Pick<MemberConnections, 'connected'>;
+  /** `current` is null unless a long script or command is under way. */
+  readonly coordinator: { readonly holds: { readonly current: object | null } };
+}
+
 /**
  * Watches this node's processor, disk and connections for progress on queued work, and reports it to all
  * peers. During a long task the main thread cannot report, so the pulse thread does
@@ -36,7 +44,7 @@ export class NodeWorkProgressReporter implements NodePart {
   readonly messages = [PeerMessageType.Progress];
   private before = { atMs: 0, processorMs: 0, loads: 0, continuedLoads: 0, batches: 0 };
   private reportedMs = 0;
-  /** True if a long turn of the event loop has delayed this node's answers since the last report. */
+  /** True if long work has delayed this node's answers since the last report. */
   private wasBusy = false;
   /**
    * The time and processor time when the disk last finished a commit or was idle. `diskIdleMs` is when it was
@@ -56,7 +64,7 @@ export class NodeWorkProgressReporter implements NodePart {
     private readonly context: NodeContext,
     private readonly vitals: ProcessVitals,
     private readonly settings: Pick<ClusterSettings, 'requestTimeout' | 'hangTimeout'>,
-    private readonly members: Pick<MemberConnections, 'connected'>,
+    private readonly node: WatchedNode,
   ) {}
 
   onMessage(_type: number, peer: PeerId, body: FrameReader): boolean {
@@ -69,9 +77,15 @@ export class NodeWorkProgressReporter implements NodePart {
     const { store, progress } = this.context;
     const topology = this.context.topology();
     const processorMs = this.vitals.processorMs();
-    if (processorMs - this.before.processorMs >= SATURATED_MS) {
+    const usedMs = processorMs - this.before.processorMs;
+    if (usedMs >= SATURATED_MS) {
       progress.made();
       this.wasBusy ||= now - this.before.atMs >= LONG_TURN_MS;
+    } else if (usedMs >= COMPUTING_MS && this.node.coordinator.holds.current !== null) {
+      // The run uses up this node's share of a busy machine, so answers wait for the processor. On another
+      // node it would start anew, and do the same.
+      progress.made();
+      this.wasBusy = true;
     }
     store.engine.tick();
     if (this.isDiskWorking(now, processorMs)) progress.made();
@@ -127,7 +141,7 @@ export class NodeWorkProgressReporter implements NodePart {
 
   /** Nodes outside the ring get pulses too, because one may enter it while this node is in a long task. */
   private aimPulses(): void {
-    const { connected } = this.members;
+    const { connected } = this.node.members;
     if (connected.length === this.pulsed.length && connected.every((one, i) => one === this.pulsed[i]))
       return;
     this.pulsed = connected;

@@ -145,7 +145,7 @@ export class NodeAssembly {
 
     // Add this part first, so that the flush marks and the slew are the first messages on a new link.
     this.writeAhead = this.add(new WriteAheadMetadataPublisher(this.node, store));
-    this.add(new NodeWorkProgressReporter(this.context, inputs.vitals, settings, this.node.members));
+    this.add(new NodeWorkProgressReporter(this.context, inputs.vitals, settings, this.node));
     this.add(new LargeRecordCopySource(this.context));
     const ring = new RingChangeComponents(
       inputs,

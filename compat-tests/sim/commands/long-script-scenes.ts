@@ -19,6 +19,9 @@ const BEGUN_MS = 400;
 const SCRIPT_WAIT_MS = 20_000;
 /** The longest time in ms that a client may wait for a key that no script holds: a few rounds. */
 const PROMPT_MS = 30;
+/** On a busy machine a node works and waits in turn, for `STARVED_MS` in all. */
+const SHARE = { worksMs: 10, waitsMs: 90 };
+const STARVED_MS = 3000;
 
 const times = <T>(count: number, item: T): T[] => Array<T>(count).fill(item);
 /** A long script that declares `{t}declared`, and computes all other keys. */
@@ -175,6 +178,36 @@ export const leftAtSlowLeader: Scene = (seed) => {
   for (const { address } of [next, last]) world.network.lag(leader.address, address, BEGUN_MS);
   return stage.expectEndBeside(next, script);
 };
+
+/** The leader gets a tenth of a processor. That makes it slow only once no script explains it. */
+export function onBusyMachine(mode: Mode): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode);
+    const { world, leader, next, last } = stage;
+    const runStarved = (ms: number): void => {
+      for (const end = world.queue.now + ms; world.queue.now < end;) {
+        leader.work(SHARE.worksMs);
+        world.runFor(SHARE.worksMs + 1);
+        leader.freeze();
+        world.runFor(SHARE.waitsMs);
+        leader.thaw();
+      }
+    };
+    const isAnySlow = (): string => String(last.instance!.node.topology.anySlow);
+    const writer = stage.repeat(next, 'INCR {t}other');
+    const script = stage.begin(last, COUNTING);
+    world.runFor(BEGUN_MS);
+    runStarved(STARVED_MS);
+    stage.expect('a slow member during the script', isAnySlow(), 'false');
+    stage.expectCounted(script()[0]);
+    const calls = stage.sum(({ server }) => server!.scriptCalls);
+    stage.expect('the commands that scripts ran', String(calls), `${CALLS}`);
+    runStarved(STARVED_MS);
+    stage.expect('a slow member after the script', isAnySlow(), 'true');
+    writer();
+    return stage.violations;
+  };
+}
 
 /** The leader declines a long script once, as after a hiccup of its disk, and stays the leader. */
 export function declinedOnce(mode: Mode, sender: 'next' | 'last'): Scene {

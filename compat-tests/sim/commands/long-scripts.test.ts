@@ -13,6 +13,7 @@ import {
   lateAtOldLeader,
   leaderFails,
   leftAtSlowLeader,
+  onBusyMachine,
   plainWriteElsewhere,
   readsWithFullDisks,
   renewedUnderReaders,
@@ -54,6 +55,13 @@ it.each(['unsharded', 'sharded', 'cut into shards'] as const)(
   (mode) => {
     expect(brokenLink(mode, 'leader', 'next')(1)).toEqual([]);
     expect(brokenLink(mode, 'next', 'last')(1)).toEqual([]);
+  },
+);
+
+it.each(['unsharded', 'sharded', 'cut into shards'] as const)(
+  'a long script on a busy machine does not make its node slow, in a cluster that is %s',
+  (mode) => {
+    for (const seed of SEEDS) expect(onBusyMachine(mode)(seed)).toEqual([]);
   },
 );
 
