@@ -54,11 +54,17 @@ describe.runIf(HAS_SMALL_DISKS)('ioredis and BullMQ lose nothing', { timeout: 60
     await application.despite(async () => {
       const load = ['-p', `${nodes[0].port}`, '-c', '4', '-n', '100000', '-r', '1000000000', '-q'];
       const write = ['SET', `${tag}bulk:__rand_int__`, randomBytes(37_500).toString('base64')];
-      const benchmark = new TestProcess('redis-benchmark', [...load, ...write]);
-      onTestFinished(async () => void (await benchmark.stop('SIGKILL')));
-      await benchmark.ended();
-      expect(benchmark.output).toContain('OOM command not allowed when the disk is full');
-      await application.reports(/disk is full/);
+      let isReported = false;
+      // redis-benchmark ends at its first error, and a compaction may make room before a library meets one.
+      const keepFull = async (): Promise<void> => {
+        while (!isReported) {
+          const benchmark = new TestProcess('redis-benchmark', [...load, ...write]);
+          onTestFinished(async () => void (await benchmark.stop('SIGKILL')));
+          await benchmark.ended();
+          expect(benchmark.output).toContain('OOM command not allowed when the disk is full');
+        }
+      };
+      await Promise.all([keepFull(), application.reports(/disk is full/).finally(() => (isReported = true))]);
       const keys = parseReply(await nodes[0].command('KEYS', `${tag}bulk:*`)) as string[];
       expect(await nodes[0].command('DEL', ...keys)).toBe(`:${keys.length}\r\n`);
       for (const node of nodes)

@@ -78,7 +78,10 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
   it('answer every command when even the ballast is used up', LONG, async () => {
     const { nodes, disks } = await onSmallDisks(layout);
     const client = await connect(nodes[0]);
-    const taken = await fill(client, set, 100);
+    const writer = await connect(nodes[0]);
+    // In Dynamo mode DBSIZE asks one replica, which must get the last writes before its disk is filled.
+    if (layout === 'three Dynamo nodes') await writer.command('KV.CONSISTENCY', 'WRITE', 'ALL');
+    const taken = await fill(writer, set, 100);
     const isFailing = (info: string): boolean => info.includes('aof_last_write_status:err');
     const fillAndWrite = async (): Promise<string[]> => {
       for (const disk of disks) disk.fillUp();
