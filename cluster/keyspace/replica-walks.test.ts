@@ -36,6 +36,58 @@ function keyspaceOf(
   return new OneReplicaKeyspaceReader(node, local, new StaleReplicas(() => ({ cutFrom: () => [] })), context);
 }
 
+describe('a replica with a wrong counter in slot 5', () => {
+  /** The counters say one key for each slot, but slot 5 has two. The other replica counts seven keys. */
+  function walks({ canRead = true, hasPeer = true }) {
+    const topology = new Topology(membersOf(2), 0, 2, 8);
+    topology.setAlive(1, hasPeer);
+    const query = (_peer: number, kind: number, _payload: string, done: PeerCallCallback): void =>
+      done(kind === KeyspaceQuery.Scan ? '[0,["theirs"]]' : '7', null);
+    const local = {
+      miscountedIn: () => [5],
+      size: (_db, slots, done) => done(slots.length, true),
+      scan: (_request, done) => (canRead ? done(null, 0, ['a', 'b']) : done('ERR read failed', 0, [])),
+    } satisfies Partial<LocalKeyspace>;
+    const clock = { now: () => NOW, elapsed: () => 0 } as Clock;
+    const keyspace = new OneReplicaKeyspaceReader(
+      { topology, query, ready: true } as unknown as PeerQueryService,
+      local as unknown as LocalKeyspace,
+      new StaleReplicas(() => ({ cutFrom: () => [] })),
+      { clock, random: { next: () => 0 }, progress: testProgress(() => 0) },
+    );
+    const told: unknown[] = [];
+    return {
+      size: () => {
+        keyspace.size(0, (failure, keys) => told.push(failure ?? keys), SlotRanges.between(4, 7).marks);
+        return told;
+      },
+      scan: () => {
+        keyspace.scan(0, 0, 1, (failure, _, keys) => told.push(failure ?? keys));
+        return told;
+      },
+      answer: () => {
+        keyspace.answer(KeyspaceQuery.Size, '[0,4,5,6]', (answer) => told.push(answer));
+        return told;
+      },
+    };
+  }
+
+  it('counts the keys of that slot by their names, also for a peer', () => {
+    expect(walks({}).size()).toEqual([4]);
+    expect(walks({}).answer()).toEqual(['4']);
+  });
+
+  it('asks another replica if it cannot read its disk', () => {
+    expect(walks({ canRead: false }).size()).toEqual([7]);
+    expect(walks({ canRead: false }).scan()).toEqual([['theirs']]);
+  });
+
+  it('tells no number if it cannot read its disk, and has no other replica to ask', () => {
+    expect(walks({ canRead: false, hasPeer: false }).size()).toEqual([expect.stringMatching(/^NOQUORUM/)]);
+    expect(walks({ canRead: false }).answer()).toEqual(['']);
+  });
+});
+
 describe('a replica that does not yet know the ring of a request', () => {
   /** When, and how, SCAN and DBSIZE end for a client of another node, if it learns after so many ms. */
   function ends(learnsAt: number): { scan: string; size: string } {

@@ -24,6 +24,10 @@ import type { StaleReplicas } from './stale-replicas.js';
 import { type KeyspaceListingCollector, type KeyspaceReader, listByScans, scanCursorOfKey } from './walks.js';
 
 const ALL_SLOTS = SlotRanges.ALL.list;
+/** After this node has failed to read its disk, walks ask other replicas for this many ms. */
+const UNREADABLE_MS = 1000;
+/** A count lists this many keys at a time. */
+const KEYS_PER_PAGE = 1000;
 
 type Failure = string | null;
 
@@ -33,6 +37,8 @@ type Failure = string | null;
  * (`healing/filling.ts`) is the last resort. The result misses keys that the chosen replica lacks.
  */
 export class OneReplicaKeyspaceReader implements KeyspaceReader {
+  private unreadableUntilMs = 0;
+
   constructor(
     private readonly node: PeerQueryService,
     private readonly local: LocalKeyspace,
@@ -138,6 +144,7 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
     const end = Math.min(endSlot, this.endOfRun(slot, server));
     if (server === SELF_PEER_ID) {
       this.local.scan({ db, from: cursor, end, count, ...filter }, (failure, next, keys) => {
+        if (failure !== null) this.noteUnreadable();
         // After a read error or a ring change, retry if another replica has taken over some of these slots.
         const isDoubtful = failure !== null || this.node.topology.epoch !== epoch;
         if (isDoubtful && (this.serverOf(slot) !== SELF_PEER_ID || this.endOfRun(slot, SELF_PEER_ID) < end))
@@ -205,9 +212,11 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
     };
     for (const [server, slots] of slotsOf) {
       if (server === SELF_PEER_ID)
-        this.local.size(db, slots, (keys) => {
+        this.countOwn(db, slots, (keys) => {
           moved ||= this.hasLost(slots);
-          add(keys);
+          if (keys !== undefined || this.serverOf(slots[0]) === SELF_PEER_ID) return add(keys);
+          learnt = true;
+          end();
         });
       else
         this.askSize(server, db, slots, (answer, failure) => {
@@ -217,6 +226,29 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
           end();
         });
     }
+  }
+
+  /** Adds up this node's counters, and lists the slots whose counters may be wrong. Undefined if that fails. */
+  private countOwn(db: number, slots: readonly number[], done: (keys: number | undefined) => void): void {
+    const { local } = this;
+    const miscounted = new Set(local.miscountedIn(db));
+    if (miscounted.size === 0) return local.size(db, slots, done);
+    const listed = new Uint8Array(SLOTS);
+    for (const slot of slots) if (miscounted.has(slot)) listed[slot] = 1;
+    const scanRun = (from: number, end: number, count: number, scanned: ScanPageCallback): void =>
+      local.scan({ db, from, end, count }, scanned);
+    const listFrom = (cursor: number, total: number): void =>
+      scanKeysInSelectedSlots(listed, cursor, KEYS_PER_PAGE, scanRun, (failure, next, { length }) => {
+        if (failure !== null) this.noteUnreadable();
+        if (next !== 0) listFrom(next, total + length);
+        else done(failure === null ? total + length : undefined);
+      });
+    const counted = slots.filter((slot) => listed[slot] === 0);
+    local.size(db, counted, (keys) => listFrom(0, keys));
+  }
+
+  private noteUnreadable(): void {
+    this.unreadableUntilMs = this.context.clock.elapsed() + UNREADABLE_MS;
   }
 
   private askSize(server: number, db: number, slots: readonly number[], done: PeerCallCallback): void {
@@ -264,9 +296,7 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
       if (db === undefined) return reply('');
       const objection = this.objection(slots, kind === KeyspaceQuery.SizeAnyway);
       if (objection !== null) return reply(objection);
-      this.local.size(db, slots, (keys) =>
-        reply(this.hasLost(slots) ? SLOTS_MOVED_ANSWER : JSON.stringify(keys)),
-      );
+      this.countOwn(db, slots, (keys) => reply(this.hasLost(slots) ? SLOTS_MOVED_ANSWER : `${keys ?? ''}`));
     } else {
       reply('');
     }
@@ -308,10 +338,23 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
     const { topology } = this.node;
     const usual =
       this.leaderInUpgrade(slot) ?? (topology.isSource(slot) ? SELF_PEER_ID : topology.firstLiveSource(slot));
-    const server = this.stale.freshest(topology, slot, usual);
+    const server = this.readableFor(slot, this.stale.freshest(topology, slot, usual));
     // Do not ask a node with an empty disk while another replica is down: it would report no keys, although
     // that replica might have many.
     return topology.empty.has(server) && topology.missesReplica(slot) ? NO_MEMBER : server;
+  }
+
+  /** Returns `server`, or another live replica if that is this node, and it cannot read its disk. */
+  private readableFor(slot: number, server: number): number {
+    if (server !== SELF_PEER_ID || this.unreadableUntilMs === 0) return server;
+    if (this.context.clock.elapsed() >= this.unreadableUntilMs) {
+      this.unreadableUntilMs = 0;
+      return server;
+    }
+    const { topology } = this.node;
+    const canServe = (other: number): boolean =>
+      other !== server && topology.alive[other] === 1 && !this.isFilling(other);
+    return topology.sources(slot).find(canServe) ?? server;
   }
 
   /**
