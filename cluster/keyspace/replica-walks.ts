@@ -198,8 +198,11 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
     let failed: Failure = null;
     let moved = false;
     let learnt = false;
+    let isUnreadable = false;
     const end = (): void => {
       if (--left > 0) return;
+      // The other answers may have taken so long that the next try would choose this node again.
+      if (isUnreadable) this.noteUnreadable();
       if (learnt && !moved && failed === null) return this.sizeOf(db, wanted, done, until);
       if (!moved || failed !== null) return done(failed, total);
       const again = (next?: number) => this.sizeOf(db, wanted, done, next);
@@ -215,7 +218,7 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
         this.countOwn(db, slots, (keys) => {
           moved ||= this.hasLost(slots);
           if (keys !== undefined || this.serverOf(slots[0]) === SELF_PEER_ID) return add(keys);
-          learnt = true;
+          [learnt, isUnreadable] = [true, true];
           end();
         });
       else
@@ -228,7 +231,7 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
     }
   }
 
-  /** Adds up this node's counters, and lists the slots whose counters may be wrong. Undefined if that fails. */
+  /** Adds up this node's counters, but lists the slots whose counters may be wrong. Undefined on failure. */
   private countOwn(db: number, slots: readonly number[], done: (keys: number | undefined) => void): void {
     const { local } = this;
     const miscounted = new Set(local.miscountedIn(db));

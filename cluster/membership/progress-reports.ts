@@ -17,7 +17,7 @@ const SATURATED_MS = 0.8 * TICK_MS;
  * that it is busy.
  */
 const LONG_TURN_MS = 1.5 * TICK_MS;
-/** With less processor time between two ticks, a long script or command is waiting rather than computing. */
+/** With less processor time between two ticks, a long script or command delays no answers. */
 const COMPUTING_MS = 0.1 * TICK_MS;
 /** A disk or connection that has been occupied for this many ms is overloaded. */
 const OVERLOAD_MS = 200;
@@ -44,6 +44,8 @@ export class NodeWorkProgressReporter implements NodePart {
   readonly messages = [PeerMessageType.Progress];
   private before = { atMs: 0, processorMs: 0, loads: 0, continuedLoads: 0, batches: 0 };
   private reportedMs = 0;
+  /** The time of this node's latest progress when the last tick ended. */
+  private progressMs = 0;
   /** True if long work has delayed this node's answers since the last report. */
   private wasBusy = false;
   /**
@@ -81,10 +83,9 @@ export class NodeWorkProgressReporter implements NodePart {
     if (usedMs >= SATURATED_MS) {
       progress.made();
       this.wasBusy ||= now - this.before.atMs >= LONG_TURN_MS;
-    } else if (usedMs >= COMPUTING_MS && this.node.coordinator.holds.current !== null) {
+    } else if (usedMs >= COMPUTING_MS && this.hasLongRunAdvanced) {
       // The run uses up this node's share of a busy machine, so answers wait for the processor. On another
       // node it would start anew, and do the same.
-      progress.made();
       this.wasBusy = true;
     }
     store.engine.tick();
@@ -93,6 +94,7 @@ export class NodeWorkProgressReporter implements NodePart {
     const { counters, bodies, batches } = store;
     const { continuedLoads } = bodies;
     this.before = { atMs: now, processorMs, loads: counters.loads, continuedLoads, batches };
+    this.progressMs = progress.ownMs;
     this.aimPulses();
     if (now - this.reportedMs < REPORT_MS) return;
     // Report progress also while a peer is busy. A node that has just started cannot connect to that peer,
@@ -100,6 +102,11 @@ export class NodeWorkProgressReporter implements NodePart {
     // receivers do not pass it on.
     const isPeerBusy = topology.peers.some((peer) => progress.isBusy(peer, REPORT_MS));
     if (progress.ownMs > this.reportedMs || isPeerBusy) this.report(topology);
+  }
+
+  /** Each turn of a long run counts as progress. One that waits for data has no turns. */
+  private get hasLongRunAdvanced(): boolean {
+    return this.node.coordinator.holds.current !== null && this.context.progress.ownMs > this.progressMs;
   }
 
   private isDiskWorking(now: number, processorMs: number): boolean {

@@ -36,7 +36,8 @@ function started(...args: string[]): TestProcess {
 const roundsOf = ({ output }: TestProcess): number => output.match(/^round$/gm)?.length ?? 0;
 
 export async function growAndKillLeader(moment: Moment): Promise<void> {
-  // The clients use the followers, since a cut connection is an error with Redis too. The lead must stay away.
+  // The clients use the followers, since a cut connection is an error with Redis too.
+  // The lead must stay away from them.
   const cluster = await RingCluster.start(3, { 'handover-min-writes': '0' });
   onTestFinished(() => cluster.stop());
   const [leader, first, second] = await leaderFirst(cluster.nodes);
