@@ -183,9 +183,17 @@ export class LocalKeyspace {
     this.counted.whenCounted(run);
   }
 
-  /** Returns the slots for which `size` may be wrong, so that only a scan can count their keys. */
-  miscountedIn(db: number): number[] {
-    return this.counted.miscountedIn(db);
+  /**
+   * Splits slots into those that `size` counts rightly, and marks for those whose keys only a scan can count.
+   * Ask it from within `whenCounted`, since the count that is awaited may fail.
+   */
+  splitByDoubt(db: number, slots: readonly number[]): { trusted: readonly number[]; doubted?: Uint8Array } {
+    const miscounted = new Set(this.counted.miscountedIn(db));
+    const trusted = miscounted.size === 0 ? slots : slots.filter((slot) => !miscounted.has(slot));
+    if (trusted.length === slots.length) return { trusted };
+    const doubted = new Uint8Array(SLOTS);
+    for (const slot of slots) if (miscounted.has(slot)) doubted[slot] = 1;
+    return { trusted, doubted };
   }
 
   /** Unless the count `isExact`, it includes expired keys. */

@@ -36,22 +36,57 @@ function keyspaceOf(
   return new OneReplicaKeyspaceReader(node, local, new StaleReplicas(() => ({ cutFrom: () => [] })), context);
 }
 
+/** The counters say one key for each slot, but the doubted slot has two. The doubt comes with the count. */
+function localWithWrongCounter(canRead: boolean, doubted = 5): LocalKeyspace {
+  const slots: number[] = [];
+  const counted = {
+    miscountedIn: () => slots,
+    whenCounted: (run: () => void) => {
+      slots[0] = doubted;
+      run();
+    },
+  };
+  const reads = {
+    size: (_db, slots, done) => done(slots.length, true),
+    scan: (_request, done) => (canRead ? done(null, 0, ['a', 'b']) : done('ERR read failed', 0, [])),
+  } satisfies Partial<LocalKeyspace>;
+  return Object.assign(Object.create(LocalKeyspace.prototype), { counted }, reads);
+}
+
+it('a count does not return to an unreadable disk, however late the other replicas answer', () => {
+  const topology = new Topology(membersOf(3), 0, 2, 8);
+  for (const peer of [1, 2]) topology.setAlive(peer, true);
+  let now = 0;
+  const questions: PeerCallCallback[] = [];
+  const query = (_peer: number, _kind: number, _payload: string, done: PeerCallCallback) =>
+    questions.push(done);
+  const keyspace = new OneReplicaKeyspaceReader(
+    { topology, query, ready: true } as unknown as PeerQueryService,
+    localWithWrongCounter(false, topology.isReplica.indexOf(1)),
+    new StaleReplicas(() => ({ cutFrom: () => [] })),
+    { clock: { elapsed: () => now } as Clock, random: { next: () => 0 }, progress: testProgress(() => now) },
+  );
+  const failures: unknown[] = [];
+  keyspace.size(0, (failure) => failures.push(failure));
+  for (let round = 0; round < 2; round++) {
+    now += 1500;
+    for (const answer of questions.splice(0)) answer('1', null);
+  }
+  expect(failures).toEqual([null]);
+});
+
 describe('a replica with a wrong counter in slot 5', () => {
-  /** The counters say one key for each slot, but slot 5 has two. The other replica counts seven keys. */
+  /** The other replica counts seven keys. */
   function walks({ canRead = true, hasPeer = true }) {
     const topology = new Topology(membersOf(2), 0, 2, 8);
     topology.setAlive(1, hasPeer);
     const query = (_peer: number, kind: number, _payload: string, done: PeerCallCallback): void =>
       done(kind === KeyspaceQuery.Scan ? '[0,["theirs"]]' : '7', null);
-    const local = {
-      miscountedIn: () => [5],
-      size: (_db, slots, done) => done(slots.length, true),
-      scan: (_request, done) => (canRead ? done(null, 0, ['a', 'b']) : done('ERR read failed', 0, [])),
-    } satisfies Partial<LocalKeyspace>;
+    const local = localWithWrongCounter(canRead);
     const clock = { now: () => NOW, elapsed: () => 0 } as Clock;
     const keyspace = new OneReplicaKeyspaceReader(
       { topology, query, ready: true } as unknown as PeerQueryService,
-      local as unknown as LocalKeyspace,
+      local,
       new StaleReplicas(() => ({ cutFrom: () => [] })),
       { clock, random: { next: () => 0 }, progress: testProgress(() => 0) },
     );

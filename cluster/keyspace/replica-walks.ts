@@ -21,13 +21,18 @@ import type { LocalKeyspace } from './local-keyspace.js';
 import { pickRandomKey } from './random-key.js';
 import { type ScanPageCallback, scanKeysInSelectedSlots } from './slot-runs.js';
 import type { StaleReplicas } from './stale-replicas.js';
-import { type KeyspaceListingCollector, type KeyspaceReader, listByScans, scanCursorOfKey } from './walks.js';
+import {
+  forEachScanPage,
+  KEYS_PER_SCAN,
+  type KeyspaceListingCollector,
+  type KeyspaceReader,
+  listByScans,
+  scanCursorOfKey,
+} from './walks.js';
 
 const ALL_SLOTS = SlotRanges.ALL.list;
 /** After this node has failed to read its disk, walks ask other replicas for this many ms. */
 const UNREADABLE_MS = 1000;
-/** A count lists this many keys at a time. */
-const KEYS_PER_PAGE = 1000;
 
 type Failure = string | null;
 
@@ -233,21 +238,29 @@ export class OneReplicaKeyspaceReader implements KeyspaceReader {
 
   /** Adds up this node's counters, but lists the slots whose counters may be wrong. Undefined on failure. */
   private countOwn(db: number, slots: readonly number[], done: (keys: number | undefined) => void): void {
-    const { local } = this;
-    const miscounted = new Set(local.miscountedIn(db));
-    if (miscounted.size === 0) return local.size(db, slots, done);
-    const listed = new Uint8Array(SLOTS);
-    for (const slot of slots) if (miscounted.has(slot)) listed[slot] = 1;
-    const scanRun = (from: number, end: number, count: number, scanned: ScanPageCallback): void =>
-      local.scan({ db, from, end, count }, scanned);
-    const listFrom = (cursor: number, total: number): void =>
-      scanKeysInSelectedSlots(listed, cursor, KEYS_PER_PAGE, scanRun, (failure, next, { length }) => {
-        if (failure !== null) this.noteUnreadable();
-        if (next !== 0) listFrom(next, total + length);
-        else done(failure === null ? total + length : undefined);
+    this.local.whenCounted(() => {
+      const { trusted, doubted } = this.local.splitByDoubt(db, slots);
+      this.local.size(db, trusted, (keys) => {
+        if (doubted === undefined) done(keys);
+        else this.countByNames(db, doubted, (more) => done(more === undefined ? undefined : keys + more));
       });
-    const counted = slots.filter((slot) => listed[slot] === 0);
-    local.size(db, counted, (keys) => listFrom(0, keys));
+    });
+  }
+
+  private countByNames(db: number, marks: Uint8Array, done: (keys: number | undefined) => void): void {
+    let total = 0;
+    const scanRun = (from: number, end: number, count: number, scanned: ScanPageCallback): void =>
+      this.local.scan({ db, from, end, count }, scanned);
+    const scan = (cursor: number, scanned: ScanPageCallback): void =>
+      scanKeysInSelectedSlots(marks, cursor, KEYS_PER_SCAN, scanRun, scanned);
+    const take = (keys: readonly string[]): boolean => {
+      total += keys.length;
+      return true;
+    };
+    forEachScanPage(scan, 0, take, (failure) => {
+      if (failure !== null) this.noteUnreadable();
+      done(failure === null ? total : undefined);
+    });
   }
 
   private noteUnreadable(): void {

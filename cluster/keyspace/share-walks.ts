@@ -141,8 +141,8 @@ export class LeaderKeyspaceReadJobs {
   private size(walk: Walk): void {
     const { local } = this.world;
     const { job, db, now } = walk;
-    const miscounted = local.miscountedIn(db).filter((slot) => job.slots!.has(slot));
-    let [total, parts, isExact] = [0, miscounted.length === 0 ? 1 : 2, true];
+    const { trusted, doubted } = local.splitByDoubt(db, job.slots!.list);
+    let [total, parts, isExact] = [0, doubted === undefined ? 1 : 2, true];
     const add = (keys: number, areLive = true): void => {
       total += keys;
       isExact &&= areLive;
@@ -151,15 +151,12 @@ export class LeaderKeyspaceReadJobs {
       else
         this.whenWhole(walk, () => this.count(walk, job.slots!.marks, (all) => this.end(walk, String(all))));
     };
-    if (miscounted.length === 0) return local.size(db, job.slots!.list, add, now);
+    if (doubted === undefined) return local.size(db, trusted, add, now);
     // A read that needs all shards at one moment can open this leader's slots only once. So count all keys by
     // a scan: an inexact counter would need a second look, at a later moment.
     if (job.opened) return this.count(walk, job.slots!.marks, (all) => this.end(walk, String(all)));
-    const marks = new Uint8Array(SLOTS);
-    for (const slot of miscounted) marks[slot] = 1;
-    const counted = job.slots!.list.filter((slot) => marks[slot] === 0);
-    local.size(db, counted, add, now);
-    this.count(walk, marks, add);
+    local.size(db, trusted, add, now);
+    this.count(walk, doubted, add);
   }
 
   /** Counts the keys of the marked slots by their names. */

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { dataKey } from '../records/key-layout.js';
 import { StoreBench } from '../records/record-store.test-support.js';
+import { SLOTS } from '../values/index.js';
 import { fnv1a } from '../values/writers.js';
 import { type KeyHashDigestList, listKeyHashDigests } from './range-list.js';
 import { KeyCountAndMerkleRebuilder } from './recount.js';
@@ -157,6 +158,21 @@ describe('a recount', () => {
     bench.settle();
     expect([bench.recounter.known, bench.errors]).toEqual([true, []]);
     expect(bench.said).toEqual(bench.truth);
+  });
+
+  it('that fails at the start leaves every slot in doubt, until the next one ends', () => {
+    const bench = new Bench();
+    for (const key of KEYS) bench.put(key, 'x');
+    bench.settle();
+    const told: number[] = [];
+    bench.recounter.start(undefined);
+    bench.recounter.whenCounted(() => told.push(bench.recounter.miscountedIn(0).length));
+    void bench.engine.close();
+    bench.settle();
+    void bench.engine.open();
+    bench.recounter.tick(2, true);
+    bench.settle();
+    expect([...told, bench.recounter.miscountedIn(0).length]).toEqual([SLOTS, 0]);
   });
 
   it('is not needed after a clean stop', () => {

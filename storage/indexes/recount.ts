@@ -71,6 +71,8 @@ export class KeyCountAndMerkleRebuilder {
   /** True if the latest recount was started only to measure bytes, or to build the key filter. */
   private isMeasuring = false;
   private lacksFilter = false;
+  /** True from a recount that failed until one succeeds. */
+  private hasFailed = false;
   private retryAt = 0;
   /** The time at which a postponed recount starts regardless, or null if none is postponed. */
   private patientUntil: number | null = null;
@@ -153,7 +155,9 @@ export class KeyCountAndMerkleRebuilder {
     return this.miscounted.size > 0 && this.miscounted.has(databaseSlotId({ db, slot }));
   }
 
+  /** The slots whose key counts may be wrong. That is all of them if the database could not be counted. */
   miscountedIn(db: number): number[] {
+    if (this.hasFailed && !isKnown(this.bases[db])) return Array.from({ length: SLOTS }, (_, slot) => slot);
     return [...this.miscounted].filter((id) => databaseOfSlotId(id) === db).map((id) => id % SLOTS);
   }
 
@@ -270,6 +274,7 @@ export class KeyCountAndMerkleRebuilder {
     const end = (error: Error | null): void => {
       this.busy = false;
       this.counters.recounts++;
+      this.hasFailed = error !== null;
       if (error !== null) this.retry(error, now);
       else {
         uncached.end();
@@ -297,6 +302,7 @@ export class KeyCountAndMerkleRebuilder {
     const end = (error: Error | null): void => {
       this.busy = false;
       this.counters.recounts++;
+      this.hasFailed = error !== null;
       if (error !== null) return this.retry(error, now);
       this.take(dbs, before, tally.found, rectified);
       this.trust([], tally);
