@@ -394,7 +394,10 @@ export class Frontend {
       writeReplicas: (level) => this.executor.writeReplicas(level),
       syncedCopies: new WaitCommandTracker(node, cluster.store, cluster.deliveries, settings.values, clock),
       keysHere: (db, slot) => records.counts.slot(keyspace.physical[db], slot),
-      databasesHere: () => keyspace.physical.flatMap((one, db) => (records.counts.total(one) > 0 ? db : [])),
+      databasesHere: () =>
+        keyspace.physical.flatMap((one, db) =>
+          records.counts.total(one) > 0 || !records.recounter.known ? db : [],
+        ),
       shutdown: host.shutdown,
     };
   }

@@ -315,7 +315,7 @@ export interface ServerContext {
   readonly syncedCopies: WaitCommandTracker;
   /** Counts the live keys of a slot on this node's disk. */
   keysHere(db: number, slot: number): number;
-  /** Returns the databases that have keys on this node's disk. */
+  /** Returns the databases that have keys on this node's disk, or all of them while it counts its keys. */
   databasesHere(): number[];
   /** Begins a graceful stop, after which the process exits. */
   shutdown(): void;

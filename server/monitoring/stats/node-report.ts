@@ -69,7 +69,7 @@ const nodeReport = z.object({
   transactions: z.object({ perSecond: count, wait: count, givenUp: count }).optional(),
   /** Releases before 0.40 do not report them. */
   delays: delays.optional(),
-  /** The databases that have keys on the node. Releases before 0.41 do not report them. */
+  /** The databases that may have keys on the node. Releases before 0.41 do not report them. */
   databases: z.array(count).optional(),
   clients: count,
   memoryBytes: count,

@@ -32,7 +32,7 @@ export class TotalKeyCounter {
     const { keyspace, settings } = this.server;
     let total = 0;
     for (let db = 0; db < settings.values.databases; db++) {
-      // A node that counts anew reports no databases yet. The first is always asked for, which waits for it.
+      // The first database is always asked for, so that a missing replica gives no total instead of 0.
       if (db > 0 && !reports.some((report) => report && (report.databases?.includes(db) ?? true))) continue;
       const keys = await new Promise<number | null>((resolve) =>
         keyspace.walks().size(db, (failure, size) => resolve(failure === null ? size : null)),
