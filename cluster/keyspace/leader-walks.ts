@@ -3,7 +3,7 @@ import { SLOTS } from '../../storage/values/index.js';
 import { KEYSPACE_READ_REQUEST_PREFIX, type KeylessLeaderReads, SlotRanges } from '../consensus/index.js';
 import type { Random } from '../environment.js';
 import { ClusterLevel, supportsCrossShardTransactions, type Topology } from '../ring/index.js';
-import { lacksWritableMajority, type PeerQueryService } from '../rpc/index.js';
+import { disksPreventCatchUp, type PeerQueryService } from '../rpc/index.js';
 import { parseJsonAnswer, parseScanAnswer } from './keyspace-questions.js';
 import type { ScanFilter } from './listed-scan.js';
 import type { PointInTimeReadAttempt } from './moments/moment-try.js';
@@ -205,10 +205,9 @@ export class LeaderKeyspaceReader implements KeyspaceReader {
   /** Asks the leader of the slots. It ends with one of `done`, `fallApart` and `withoutLeader`. */
   private ask(slots: SlotRanges, question: LeaderKeyspaceReadRequest, newPart: () => Part, ends: Ends): void {
     const { world, walker } = this;
-    // A leader cannot catch up while too few disks can store a vote, so walk without a leader then.
     const isDiskless = (): boolean => {
       const { topology } = world.node;
-      return !topology.alone && slots.samples(topology).some((slot) => lacksWritableMajority(topology, slot));
+      return !topology.alone && slots.samples(topology).some((slot) => disksPreventCatchUp(topology, slot));
     };
     if (isDiskless()) return ends.withoutLeader();
     let part = newPart();

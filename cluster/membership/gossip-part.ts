@@ -313,6 +313,7 @@ function parseFacts(text: string): GossipedMemberInfo | undefined {
       ...(typeof policies === 'string' && { policies }),
       ...(typeof release === 'string' && { release }),
       ...(diskFails === true && { diskFails }),
+      ...(said.recountFailed === true && { recountFailed: true }),
       ...(FULL_DISK_STATES.includes(said.diskFill) && { diskFill: said.diskFill }),
       ...(Number.isInteger(said.diskFreeBytes) && { diskFreeBytes: said.diskFreeBytes }),
       ...(said.hasLargeWork === true && { hasLargeWork: true }),

@@ -29,6 +29,8 @@ export interface GossipedMemberInfo {
   readonly sentinel?: GossipedSentinelInfo | undefined;
   /** True if the member's disk refuses writes, or did so within the last few seconds. */
   readonly diskFails?: boolean | undefined;
+  /** True while the member has no Merkle trees, because it could not read its disk to build them. */
+  readonly recountFailed?: boolean | undefined;
   /** Set if the member's disk has reached its reserve (`full-disks.ts`). */
   readonly diskFill?: FullDiskState | undefined;
   /** The member's free disk space, rounded down. Set only if it is too little for the largest write. */

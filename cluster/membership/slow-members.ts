@@ -1,6 +1,7 @@
 import { type NodeContext, type NodePart, TICK_MS } from '../context/index.js';
 import type { Topology } from '../ring/index.js';
 import type { Forwarder, PeerId, PeerRpc } from '../rpc/index.js';
+import { DISK_REST_MS, FailingDisks, type FailingDisksOptions } from './failing-disks.js';
 import type { GossipedMemberInfo } from './member-view.js';
 import { MIN_SIGNIFICANT_PEER_DELAY_MS, SlowPeerDetector } from './peer-health.js';
 import type { BusyPeerDetector } from './peer-loads.js';
@@ -34,11 +35,6 @@ const SILENT_MS = 700;
 const SILENT_HEARTBEATS = 3.5;
 /** Maximum number of slow members that a node names in its gossip, to keep the gossip short. */
 const MAX_NAMED = 16;
-/**
- * A disk counts as failing until it has refused no write for this many ms, because a nearly full disk still
- * accepts some writes. A disk that delayed a consensus round also counts as slow for at least this long.
- */
-const DISK_REST_MS = 3000;
 /** A node whose disk has not ended a read for this many ms names itself as slow. */
 const STALLED_READ_MS = 2000;
 
@@ -61,7 +57,7 @@ interface Waiting {
   waitsFor(peer: PeerId): number;
 }
 
-export interface SlowMembersOptions extends NodeContext {
+export interface SlowMembersOptions extends NodeContext, FailingDisksOptions {
   /** The parts of the node that send clients' requests to peers. */
   readonly node: {
     readonly coordinator: {
@@ -87,12 +83,8 @@ export interface SlowMembersOptions extends NodeContext {
   readonly registers: () => Waiting & { stalled: ReadonlySet<PeerId> };
   /** Sends the peer a probe. Its answer goes to `SlowMembers.answered`. */
   readonly ask: (peer: PeerId, number: number) => void;
-  /** Returns the facts that the member last gossiped about itself. */
-  readonly factsOf: (member: PeerId) => GossipedMemberInfo | undefined;
   /** Returns the live members to which this node's link is broken. */
   readonly brokenLinks: () => readonly PeerId[];
-  /** Gossips at once, after a change of `SlowMembers.facts`. */
-  readonly tell: () => void;
 }
 
 /**
@@ -116,7 +108,7 @@ interface Sign {
  * nothing about the node, so a peer that runs commands is also probed. Once any peer is late, all are probed
  * for comparison.
  *
- * A node whose disk refuses writes still answers at once, so it names itself as slow. So does a node that is
+ * A node whose disk fails still answers at once, so it names itself as slow. So does a node that is
  * copying table files or a huge collection, where commands would wait for minutes, and one that is unfit to
  * lead shards. So does a node in Dynamo mode whose disk is about to refuse writes, because no other node
  * could finish the plain writes that it is running then.
@@ -136,7 +128,7 @@ export class SlowMembers implements NodePart {
   private stalled: readonly PeerId[] = [];
   /** The members that other members find slow. */
   private accused: ReadonlySet<PeerId> = new Set();
-  private isDiskFailing = false;
+  private readonly disks: FailingDisks;
   /** Gossiped, because a third node sees nothing of a large read but the leader's late answers. */
   private hasLargeWork = false;
   private isCopying = false;
@@ -153,23 +145,20 @@ export class SlowMembers implements NodePart {
   private delayedTicks = 0;
   private tickedMs = 0;
   private isResting = false;
-  /**
-   * The last group commit that is known to have failed. `diskWellFromMs` is when the disk counts as healthy
-   * again.
-   */
-  private failedSeq = 0;
-  private diskWellFromMs = 0;
 
-  constructor(private readonly options: SlowMembersOptions) {}
+  constructor(private readonly options: SlowMembersOptions) {
+    this.disks = new FailingDisks(options);
+  }
 
   /** What this node gossips. `slow` has up to `MAX_NAMED` members, possibly including this one. */
-  get facts(): Pick<GossipedMemberInfo, 'diskFails' | 'hasLargeWork' | 'slow' | 'stalled'> {
+  get facts(): Pick<GossipedMemberInfo, 'diskFails' | 'recountFailed' | 'hasLargeWork' | 'slow' | 'stalled'> {
     const namesOf = (peers: readonly PeerId[]): string[] | undefined =>
       peers.length > 0
         ? peers.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name)
         : undefined;
     return {
-      diskFails: this.isDiskFailing || undefined,
+      diskFails: this.disks.refusesWrites || undefined,
+      recountFailed: this.disks.hasRecountFailed || undefined,
       hasLargeWork: this.hasLargeWork || undefined,
       slow: namesOf(this.named),
       stalled: namesOf(this.stalled),
@@ -177,7 +166,7 @@ export class SlowMembers implements NodePart {
   }
 
   get hasDiskTrouble(): boolean {
-    return this.isDiskFailing || this.lag !== null;
+    return this.disks.refusesWrites || this.disks.hasRecountFailed || this.lag !== null;
   }
 
   private get named(): readonly PeerId[] {
@@ -225,8 +214,7 @@ export class SlowMembers implements NodePart {
       if (transport.isUp(peer)) waits.set(peer, this.waitOf(peer, elapsedMs));
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
     this.checkStalls([...waits.keys()], elapsedMs);
-    this.checkDisk(topology(), elapsedMs);
-    this.countFailingDisks(topology());
+    this.disks.tick(elapsedMs);
     this.checkRoom(topology());
     this.checkLag(elapsedMs);
     this.checkCopies();
@@ -276,38 +264,10 @@ export class SlowMembers implements NodePart {
     this.options.tell();
   }
 
-  private checkDisk({ alone }: Topology, now: number): void {
-    const { store, log, tell } = this.options;
-    if (store.writeError !== null || store.failedSeq !== this.failedSeq)
-      this.diskWellFromMs = now + DISK_REST_MS;
-    this.failedSeq = store.failedSeq;
-    const isFailing = !alone && now < this.diskWellFromMs;
-    if (isFailing === this.isDiskFailing) return;
-    this.isDiskFailing = isFailing;
-    if (isFailing)
-      log.warn(
-        {},
-        'the disk refuses writes: other replicas coordinate in place of this node until it works again; check the disk and its free space',
-      );
-    else
-      log.info(
-        {},
-        'the disk accepts writes again, and this node is back in normal service; no action is needed',
-      );
-    tell();
-  }
-
   private checkRoom({ hasSteps }: Topology): void {
     if ((!hasSteps && this.options.isDiskFillingUp()) === this.isShortOfRoom) return;
     this.isShortOfRoom = !this.isShortOfRoom;
     this.options.tell();
-  }
-
-  private countFailingDisks(topology: Topology): void {
-    const failing = topology.peers.filter(
-      (peer) => topology.alive[peer] === 1 && this.options.factsOf(peer)?.diskFails,
-    );
-    topology.failingDisks = this.isDiskFailing ? [topology.self, ...failing] : failing;
   }
 
   /**

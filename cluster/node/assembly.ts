@@ -38,14 +38,14 @@ import {
   SlowMembers,
 } from '../membership/index.js';
 import { proposerName } from '../paxos/index.js';
-import {
-  type AutoSharding,
-  type CrossSlotUses,
+import type {
+  AutoSharding,
+  CrossSlotUses,
   MigrationTasks,
-  type RingChangeDriver,
-  type RingControl,
-  type RingJoining,
-  type RingRegister,
+  RingChangeDriver,
+  RingControl,
+  RingJoining,
+  RingRegister,
   ShardingChange,
 } from '../rebalance/index.js';
 import { FailedLocalWrites, LargeRecordCopySource, UrgentKeyCopies } from '../replication/index.js';
@@ -60,6 +60,7 @@ import { WriteDeliveryTracker } from './deliveries.js';
 import { TombstonePurgeComponents } from './forgetting-parts.js';
 import { LARGE_REQUEST_TURN_QUERY, LargeRequestTurns } from './large-turns.js';
 import { LocalStore } from './local-store.js';
+import { makeMigrationTasks, makeShardingChange } from './migration-parts.js';
 import { Node } from './node.js';
 import type { NodeDependencies } from './node-inputs.js';
 import type { SlotPrefixPatternChange } from './prefix-change.js';
@@ -192,9 +193,9 @@ export class NodeAssembly {
     this.pace = assembleRebalanceThrottle(inputs, this.context, this);
     this.repair = this.add(makeAntiEntropy(inputs, this.context, this));
     this.transactions = new CrossShardTransactions(this.context, this.node);
-    this.shardingChange = this.add(this.makeShardingChange());
+    this.shardingChange = this.add(makeShardingChange(inputs, this.context, this));
     this.node.objection = () => this.shardingChange.refusal;
-    this.migrationTasks = this.add(this.makeMigrationTasks());
+    this.migrationTasks = this.add(makeMigrationTasks(inputs, this.context, this));
     this.add(this.changes);
     this.reads = new LocalReadComponents(inputs, this.context, this.node, this.registers);
     this.leaderReads = this.add(makeLeaderReads(inputs, this.context, this));
@@ -322,6 +323,7 @@ export class NodeAssembly {
       node: this.node,
       loads: this.peerLoads,
       hasLargeWork: () => this.node.coordinator.ledger.turn.isInUse,
+      hasRecountFailed: () => this.records.recounter.isStuck,
       isDiskFillingUp: () => this.fullDisks.isOwnFull && !this.fullDisks.isNeeded,
       heartbeatMs: this.inputs.settings.heartbeatInterval,
       registers: () => this.registers,
@@ -422,56 +424,6 @@ export class NodeAssembly {
       ...{ node: this.node, records: this.records, sweeper: this.sweeper },
       isClockRight: () => this.ownClock.isRight,
       filling: this.filling,
-    });
-  }
-
-  private makeShardingChange(): ShardingChange {
-    const { node, gossip, registers, voteRecovery, driver, context, transactions } = this;
-    return new ShardingChange({
-      ...context,
-      requestTimeout: this.inputs.settings.requestTimeout,
-      isBusy: () =>
-        node.forwarder.underWay + node.coordinator.writing + transactions.sender.underWay > 0 ||
-        node.forwarder.holdsAny,
-      isSettled: () =>
-        registers.held.size === 0 &&
-        voteRecovery.complete &&
-        !transactions.recovery.hasParts &&
-        !this.records.rehash.isRunning,
-      epochOf: (peer) => gossip.factsOf(peer)?.ring?.epoch ?? 0,
-      isVetoed: () => this.autoSharding.vetoes,
-      takeBack: () => this.control.rollback(() => {}),
-      tell: () => gossip.spread(),
-      drive: () => driver.advanceIfReady(context.clock.elapsed()),
-    });
-  }
-
-  private makeMigrationTasks(): MigrationTasks {
-    const { own, lostSome, trees } = this.records;
-    const { writeQuorum, requestTimeout } = this.inputs.settings;
-    return new MigrationTasks({
-      ...this.context,
-      shardingChange: this.shardingChange,
-      streams: this.repair,
-      voteRecovery: this.voteRecovery,
-      registers: this.registers,
-      trees,
-      rowsIn: (slot) => this.records.counts.inSlot(slot),
-      known: () => this.records.recounter.known,
-      hints: this.hints,
-      epochOf: (peer) => this.gossip.factsOf(peer)?.ring?.epoch ?? 0,
-      isBusy: () => this.node.forwarder.underWay + this.node.coordinator.writing > 0,
-      wasBusy: (member) => this.gossip.factsOf(member)?.ring?.wasIdle !== true,
-      identityOf: (peer) => this.node.members.identityOf(peer),
-      writeQuorum,
-      requestTimeout,
-      pace: this.pace,
-      tell: () => this.gossip.spread(),
-      forgot: (record) => {
-        own.forgot(record);
-        // If the slot comes back, this node's next versions must not claim to have seen the dropped record.
-        if (record !== null && own.madeAnyOf(record)) lostSome();
-      },
     });
   }
 

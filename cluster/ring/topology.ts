@@ -112,8 +112,10 @@ export class Topology {
    */
   readonly slow: Uint8Array;
   anySlow = false;
-  /** The live members whose disks refuse writes. `SlowMembers` keeps the list current. */
+  /** The live members whose disks refuse writes. `FailingDisks` keeps the list current. */
   failingDisks: readonly number[] = [];
+  /** The live members that could not build their Merkle trees, so that no leader can catch up with them. */
+  failedRecounts: readonly number[] = [];
   /**
    * The slow members that have themselves reported that they cannot work. They are chosen as coordinators
    * only after all other slow members.
@@ -201,7 +203,8 @@ export class Topology {
       this.alive.set(before.alive.map((alive, member) => alive & this.inRing[member]));
       this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
       for (const [member, is] of before.filling.entries()) this.setFilling(member, is === 1);
-      [this.failingDisks, this.priorities] = [before.failingDisks, before.priorities];
+      [this.failingDisks, this.failedRecounts] = [before.failingDisks, before.failedRecounts];
+      this.priorities = before.priorities;
       this.membershipVersion = before.membershipVersion + 1;
       [this.slowSince, this.unable, this.voteless] = [before.slowSince, before.unable, before.voteless];
       [this.retired, this.line, this.empty] = [before.retired, before.line, before.empty];

@@ -29,6 +29,7 @@ export { freshCopyOfMap } from './renew-map.js';
 export { PeerRequestIdGenerator } from './request-numbers.js';
 export { takeRandomSample } from './sample.js';
 export {
+  disksPreventCatchUp,
   type ExactlyOnceRequest,
   type ExactlyOnceRequestId,
   FORWARD_REPLY_DECLINED,

@@ -46,10 +46,27 @@ export function hasPerSlotRegister(topology: Topology, slot: number): boolean {
  * working disk. Reads then bypass the register.
  */
 export function lacksWritableMajority(topology: Topology, register: number): boolean {
-  if (topology.shards === 0 || topology.failingDisks.length === 0) return false;
-  const [live, needed] = [topology.liveReplicas(register), topology.majorityOf(register)];
-  const failing = topology.replicas(register).filter((replica) => topology.failingDisks.includes(replica));
-  return live >= needed && live - failing.length < needed;
+  return lacksMajorityWithout(topology, register, topology.failingDisks);
+}
+
+/**
+ * Whether failing disks keep a shard's leader from catching up. That needs a majority that can store a vote,
+ * and the Merkle trees of the leader and of a majority.
+ */
+export function disksPreventCatchUp(topology: Topology, slot: number): boolean {
+  const { failedRecounts, firstLive } = topology;
+  return (
+    lacksWritableMajority(topology, slot) ||
+    lacksMajorityWithout(topology, slot, failedRecounts) ||
+    (topology.shards > 0 && failedRecounts.includes(firstLive[slot]))
+  );
+}
+
+function lacksMajorityWithout(topology: Topology, slot: number, members: readonly number[]): boolean {
+  if (topology.shards === 0 || members.length === 0) return false;
+  const [live, needed] = [topology.liveReplicas(slot), topology.majorityOf(slot)];
+  const without = topology.replicas(slot).filter((replica) => members.includes(replica));
+  return live >= needed && live - without.length < needed;
 }
 
 /** A step as the leader sees it: its id, and callbacks for its outcome. */

@@ -145,6 +145,11 @@ export class KeyCountAndMerkleRebuilder {
     return this.bases.every(isKnown);
   }
 
+  /** True while the Merkle trees lack records because the last recount has failed. */
+  get isStuck(): boolean {
+    return this.hasFailed && !this.known;
+  }
+
   /** True if no recount or correction of the summaries is pending, apart from measuring bytes. */
   get isRight(): boolean {
     return this.known && (!this.busy || this.isMeasuring) && this.doubts.size === 0;

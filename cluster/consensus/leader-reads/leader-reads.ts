@@ -1,6 +1,6 @@
 import type { NodePart } from '../../context/index.js';
 import { canServeConsistencyLevel, NO_MEMBER, QUORUM, UNSHARDED_CLUSTER_SHARD } from '../../ring/index.js';
-import { lacksWritableMajority, MAX_DEADLINE_EXTENSION_MS, type PeerId } from '../../rpc/index.js';
+import { disksPreventCatchUp, MAX_DEADLINE_EXTENSION_MS, type PeerId } from '../../rpc/index.js';
 import { otherLiveReplicas } from '../leader/round-time.js';
 import {
   LEADER_READ_QUERY,
@@ -254,7 +254,7 @@ export class KeylessLeaderReads implements NodePart {
     const { topology } = this.world.node;
     if (share !== undefined) return share.slots.haveMajority(topology);
     return (
-      canServeConsistencyLevel(topology, QUORUM) && !lacksWritableMajority(topology, UNSHARDED_CLUSTER_SHARD)
+      canServeConsistencyLevel(topology, QUORUM) && !disksPreventCatchUp(topology, UNSHARDED_CLUSTER_SHARD)
     );
   }
 

@@ -1,6 +1,6 @@
 import { SLOTS } from '../../../storage/values/index.js';
 import { countLiveVoters, type Topology } from '../../ring/index.js';
-import { lacksWritableMajority } from '../../rpc/index.js';
+import { disksPreventCatchUp } from '../../rpc/index.js';
 
 /** Some slots, as ascending ranges. */
 export class SlotRanges {
@@ -112,8 +112,7 @@ export class SlotRanges {
   haveMajority(topology: Topology): boolean {
     return this.samples(topology).every(
       (slot) =>
-        countLiveVoters(topology, slot) >= topology.majorityOf(slot) &&
-        !lacksWritableMajority(topology, slot),
+        countLiveVoters(topology, slot) >= topology.majorityOf(slot) && !disksPreventCatchUp(topology, slot),
     );
   }
 

@@ -28,6 +28,11 @@ export class LeaderRowCatchUp {
     return this.counts(tenure) && this.compared.size + 1 >= this.world.topology().majorityOf(this.register);
   }
 
+  /** Returns those of the replicas that have Merkle trees. */
+  comparable(replicas: ReadonlySet<number>): ReadonlySet<number> {
+    return replicas.difference(new Set(this.world.topology().failedRecounts));
+  }
+
   /**
    * Starts the next comparison if one is due. `promised` holds the replicas that have promised the tenure's
    * ballot and have stayed up since.
@@ -41,7 +46,9 @@ export class LeaderRowCatchUp {
       this.compared.clear();
     }
     const { alive, self } = world.topology();
-    const peers = [...promised].filter((one) => one !== self && alive[one] === 1 && !this.compared.has(one));
+    const peers = [...this.comparable(promised)].filter(
+      (one) => one !== self && alive[one] === 1 && !this.compared.has(one),
+    );
     if (peers.length === 0) return;
     const peer = peers[Math.floor(world.random.next() * peers.length)];
     this.isComparing = true;

@@ -221,8 +221,10 @@ export abstract class Leader extends LeaderTaskQueueingBase {
       this.first = this.ballot;
     }
     const isRead = this.knownKeys.isAnyUnheard(this.queue.first(), this.tenure);
+    // The catch-up needs the promise of a replica that has Merkle trees, and that one may answer last.
+    const isPatient = isRead || world.topology().failedRecounts.length > 0;
     this.enter('preparing');
-    this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead, this.first);
+    this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isPatient, this.first);
   }
 
   /**

@@ -1,7 +1,7 @@
 import { assert } from '../../../storage/invariants.js';
 import type { RecordCacheEntry } from '../../../storage/records/index.js';
 import { NO_BALLOT } from '../../paxos/index.js';
-import { lacksWritableMajority } from '../../rpc/index.js';
+import { disksPreventCatchUp, lacksWritableMajority } from '../../rpc/index.js';
 import { type BlockedClientQueues, TasksAwaitingBlockedPops } from '../blocked/blocked-first.js';
 import { BatchWithBlockedClients } from '../blocked/serving-batch.js';
 import { LEADER_DISK_FAILING_ERROR } from '../refusals.js';
@@ -154,10 +154,11 @@ export class ShardLeader extends Leader {
     const pauseMs = isNeeded && (this.hasOwnPromise || seesAll) ? UNRIVALLED_ELECT_MS : READERS_ELECT_MS;
     if (!(super.idle || isStalled) || world.store.writeError !== null) return;
     // The catch-up needs a majority of replicas that have promised, and only a new prepare phase gets them.
-    if (!this.hasOwnPromise || !isMajorityWithSelf(world.topology(), this.register, this.promised)) {
+    const peers = this.isCaughtUp ? this.promised : this.catchUp.comparable(this.promised);
+    if (!this.hasOwnPromise || !isMajorityWithSelf(world.topology(), this.register, peers)) {
       if (
         world.elapsedMs() - this.electedMs < pauseMs ||
-        lacksWritableMajority(world.topology(), this.register)
+        disksPreventCatchUp(world.topology(), this.register)
       )
         return;
       // Do not end the tenure while tasks that have run under it still wait for their replies.

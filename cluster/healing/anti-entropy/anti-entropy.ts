@@ -451,6 +451,7 @@ export class AntiEntropy {
     const topology = this.context.topology();
     for (const peer of this.sharing(null)) {
       if (topology.alive[peer] === 0 || !initiatesRepairWith(topology, peer)) continue;
+      if (topology.failedRecounts.includes(peer)) continue;
       // Start no early round with a peer that is refilling a new disk. It fetches what it lacks by itself, so
       // the round would send the same records again.
       const mayBeEarly = this.options.handedOver(peer) && topology.filling[peer] === 0;
@@ -463,7 +464,9 @@ export class AntiEntropy {
   private run(order: Order): void {
     const { peer, slot, width = 1 } = order;
     const repair = this.peerRepair(peer);
-    if (this.context.topology().alive[peer] === 0) return this.over(order, 'the peer is down');
+    const { alive, failedRecounts } = this.context.topology();
+    if (alive[peer] === 0) return this.over(order, 'the peer is down');
+    if (failedRecounts.includes(peer)) return this.over(order, 'the peer cannot read its disk');
     const range = slot !== null && width > 1 ? ([slot, slot + width] as const) : undefined;
     const plan: RepairSessionPlan = {
       slots: slot === null || range ? null : [slot],

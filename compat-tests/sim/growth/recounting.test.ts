@@ -3,6 +3,7 @@ import { KeyCountsAndMerkleTrees } from '../../../storage/indexes/index.js';
 import { KeyRecountAccumulator } from '../../../storage/indexes/tally.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { LAYOUTS, SeriesScene } from '../series/scene.test-support.js';
+import type { SimNode } from '../world/sim-node.js';
 
 /** Only a start without usable summaries has to count. */
 function loseSummaries(): void {
@@ -25,22 +26,81 @@ it('a node that counts its keys anew reports every database that may have some',
   expect(databases()).toEqual([COMMANDS_DB]);
 });
 
-const WITHOUT_LEADER = LAYOUTS.filter(({ nodes, sharding }) => nodes === 1 || sharding === 'dynamo');
-
-it.each(WITHOUT_LEADER)('DBSIZE has all keys after the recount of a node has failed: $name', (layout) => {
-  const scene = new SeriesScene(layout);
-  const { nodes } = scene.world;
+/** Stores 20 keys, and restarts the chosen nodes so that recounts fail until `mend` is called. */
+function failRecounts(scene: SeriesScene, nodes: readonly SimNode[]): { mend(): void } {
+  const { world } = scene;
   for (let i = 0; i < 20; i++) scene.ask(`SET k${i} v`);
-  scene.world.runFor(10_000);
-  nodes[0].crash(false);
+  world.runFor(10_000);
+  for (const node of nodes) node.crash(false);
   loseSummaries();
   const finish = vi
     .spyOn(KeyRecountAccumulator.prototype, 'finish')
     .mockImplementation((_, done) => done(new Error('a read failed')));
   onTestFinished(() => finish.mockRestore());
-  nodes[0].start();
-  scene.world.runFor(10_000);
-  expect(nodes[0].instance!.assembly.records.recounter.known).toBe(false);
-  for (const node of nodes) expect(scene.askAt(node, 'DBSIZE')).toBe('20');
+  for (const node of nodes) node.start();
+  world.runFor(10_000);
+  for (const node of nodes) expect(node.instance!.assembly.records.recounter.known).toBe(false);
+  return { mend: () => finish.mockRestore() };
+}
+
+function leaderOf({ world }: SeriesScene): SimNode {
+  return world.nodes.find(({ instance }) => {
+    const { firstLive, self } = instance!.assembly.node.topology;
+    return firstLive[0] === self;
+  })!;
+}
+
+function expectAllKeys(scene: SeriesScene): void {
+  for (const node of scene.world.nodes.filter(({ running }) => running)) {
+    expect(scene.askAt(node, 'DBSIZE')).toBe('20');
+    expect(scene.askAt(node, 'KEYS k*').match(/k\d+/g)).toHaveLength(20);
+  }
+}
+
+it.each(LAYOUTS)('walks have all keys after the recount of a node has failed: $name', (layout) => {
+  const scene = new SeriesScene(layout);
+  failRecounts(scene, [leaderOf(scene)]);
+  expectAllKeys(scene);
   if (!layout.hasSlots) expect(scene.ask(['EVAL', "return redis.call('dbsize')", '0'])).toBe('20');
+});
+
+const WITH_LEADERS = LAYOUTS.filter(({ nodes, sharding }) => nodes > 1 && sharding !== 'dynamo');
+
+it.each(WITH_LEADERS)('walks need no leader while no majority has counted its keys: $name', (layout) => {
+  const scene = new SeriesScene(layout);
+  failRecounts(scene, scene.world.nodes.slice(1));
+  expectAllKeys(scene);
+  expect(scene.ask('SET k0 w', 'GET k0')).toBe('OK w');
+});
+
+it('a node leaves the lead to others until it has counted its keys, so searches go on', () => {
+  const scene = new SeriesScene(LAYOUTS[1]);
+  const { world } = scene;
+  const leader = leaderOf(scene);
+  expect(scene.ask('SELECT 0', 'FT.CREATE i SCHEMA t TAG', 'HSET d t a')).toBe('OK OK 1');
+  const { mend } = failRecounts(scene, [leader]);
+  expect(leaderOf(scene) === leader).toBe(false);
+  expect(scene.ask('SELECT 0', 'FT.SEARCH i * NOCONTENT')).toMatch(/\b1\b.*\bd\b/);
+  mend();
+  world.runFor(90_000);
+  expect(world.nodes.filter(({ instance }) => instance!.assembly.node.topology.anySlow)).toHaveLength(0);
+  expectAllKeys(scene);
+});
+
+it('a leader that was elected by a follower without counts catches up with the other one', () => {
+  const scene = new SeriesScene(LAYOUTS[1]);
+  const { world } = scene;
+  const leader = leaderOf(scene);
+  const [uncounted, sound] = world.nodes.filter((node) => node !== leader);
+  const { mend } = failRecounts(scene, [uncounted]);
+  for (const node of [leader, sound]) node.crash(false);
+  mend();
+  leader.start();
+  world.runFor(5000);
+  expect(scene.askAt(leader, 'SET k0 w')).toBe('OK');
+  sound.start();
+  world.runFor(5000);
+  expect(scene.askAt(leader, 'SET k0 x')).toBe('OK');
+  expectAllKeys(scene);
+  expect(uncounted.instance!.assembly.records.recounter.known).toBe(false);
 });
