@@ -260,7 +260,7 @@ export function forEachEncodedRecordOfProposal(
 export type RebuildRecordCallback = (
   key: Omit<ProposedKeyWrite, 'record'>,
   change: CollectionChange,
-) => (Partial<ProposedKeyWrite> & Pick<ProposedKeyWrite, 'record'>) | undefined;
+) => (Pick<ProposedKeyWrite, 'record' | 'base' | 'source'> & { readonly hlc?: number }) | undefined;
 
 /**
  * Lists the keys that the encoded proposal holds only as changes, and their source keys. Their records must
@@ -281,6 +281,25 @@ export function keysNeedingBaseRecords(bytes: Buffer): DbAndKey[] {
   return found;
 }
 
+/** Whether the encoded proposal holds any key only as a change. */
+export function proposalHasChanges(bytes: Buffer): boolean {
+  for (let at = COUNT_BYTES; at + KEY_HEAD_BYTES <= bytes.length;) {
+    const head = at + KEY_HEAD_BYTES + bytes.readUInt32BE(at + 1);
+    if (head > bytes.length) break;
+    const length = bytes.readUInt32BE(head - 4);
+    if (length >= IS_CHANGE) return true;
+    at = head + length;
+  }
+  return false;
+}
+
+/** A key of a proposal whose record has yet to be built from its base. */
+export interface ProposedChange extends Omit<ProposedKeyWrite, 'record'> {
+  readonly change: CollectionChange;
+}
+
+export type ParsedProposalKey = ProposedKeyWrite | ProposedChange;
+
 /**
  * Returns undefined if the bytes are malformed, a key belongs to another slot, or `rebuild` cannot apply a
  * change.
@@ -292,9 +311,32 @@ export function decodeProposal(
   writers: WriterIdInternTable,
   rebuild: RebuildRecordCallback = () => undefined,
 ): Proposal | undefined {
+  const keys = parseProposalKeys(bytes, slot, writers)?.map((one) => rebuildProposedKey(one, rebuild));
+  return keys?.every((one) => one !== undefined) ? { slot, ballot, keys } : undefined;
+}
+
+/** Returns undefined if the key has a change that `rebuild` cannot apply. */
+export function rebuildProposedKey(
+  parsed: ParsedProposalKey,
+  rebuild: RebuildRecordCallback,
+): ProposedKeyWrite | undefined {
+  if (!('change' in parsed)) return parsed;
+  const found = rebuild(parsed, parsed.change);
+  if (found === undefined) return undefined;
+  const { db, key, writer } = parsed;
+  const { record, hlc = parsed.hlc, base, source } = found;
+  return { db, key, record, writer, hlc, base, source };
+}
+
+/** Returns undefined if the bytes are malformed, or a key belongs to another slot. */
+export function parseProposalKeys(
+  bytes: Buffer,
+  slot: number,
+  writers: WriterIdInternTable,
+): ParsedProposalKey[] | undefined {
   if (bytes.length < COUNT_BYTES) return undefined;
   const count = bytes.readUInt32BE(0);
-  const keys: ProposedKeyWrite[] = [];
+  const keys: ParsedProposalKey[] = [];
   let at = COUNT_BYTES;
   for (let i = 0; i < count; i++) {
     if (at + KEY_HEAD_BYTES > bytes.length) return undefined;
@@ -316,9 +358,8 @@ export function decodeProposal(
         hash,
         writers,
       );
-      const found = change && rebuild({ db, key, writer, hlc, source }, change);
-      if (found === undefined) return undefined;
-      keys.push({ db, key, writer, hlc, ...found });
+      if (change === undefined) return undefined;
+      keys.push({ db, key, writer, hlc, source, change });
     } else {
       const record = decodeRecord(hash, writers, bytes, head, end);
       // The record must contain the proposal's dot. Otherwise no replica could ever tell whether the proposal
@@ -328,5 +369,5 @@ export function decodeProposal(
     }
     at = end;
   }
-  return at === bytes.length && count > 0 ? { slot, ballot, keys } : undefined;
+  return at === bytes.length && count > 0 ? keys : undefined;
 }

@@ -26,8 +26,8 @@ import {
   type EncodedProposal,
   encodeProposal,
   encodeRebasedProposal,
-  keysNeedingBaseRecords,
   type Proposal,
+  proposalHasChanges,
   type RebuildRecordCallback,
 } from './proposal.js';
 
@@ -242,9 +242,9 @@ export class PaxosMessageCodec {
     const ballot = readBallot(body);
     const bytes = body.bytes(body.left);
     if (!body.ok || ballot === undefined) return undefined;
+    if (proposalHasChanges(bytes)) return { request, epoch, slot, ballot, proposal: undefined, bytes };
     const proposal = decodeProposal(bytes, slot, ballot, this.store.writers);
-    if (proposal === undefined && keysNeedingBaseRecords(bytes).length === 0) return undefined;
-    return { request, epoch, slot, ballot, proposal, bytes };
+    return proposal && { request, epoch, slot, ballot, proposal, bytes };
   }
 
   sendVote(peer: number, request: number, { vote, promised }: AcceptorVote): void {
@@ -394,7 +394,7 @@ export function readProposals(
     const bytes = body.bytes(body.u32());
     const proposal = ballot && decodeProposal(bytes, slot, ballot, writers, rebuild);
     if (proposal !== undefined) proposals.push(proposal);
-    else if (ballot !== undefined && changes !== undefined && keysNeedingBaseRecords(bytes).length > 0)
+    else if (ballot !== undefined && changes !== undefined && proposalHasChanges(bytes))
       changes.push({ ballot, bytes: Buffer.from(bytes) });
     else return undefined;
   }

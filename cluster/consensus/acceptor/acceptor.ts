@@ -17,6 +17,7 @@ import {
   keysNeedingBaseRecords,
   type Proposal,
   pinKeys,
+  proposalHasChanges,
 } from '../proposal.js';
 import { MAX_UNWRITTEN_PROPOSALS, type PendingProposal } from './pending.js';
 import type { AcceptorPendingProposals } from './pending-proposals.js';
@@ -139,7 +140,7 @@ export class Acceptor {
       const { slot, ballot, bytes } = saved;
       const proposal = decodeProposal(bytes, slot, ballot, this.store.writers);
       if (proposal !== undefined) this.held.hold(proposal);
-      else if (keysNeedingBaseRecords(bytes).length > 0) changes.push(saved);
+      else if (proposalHasChanges(bytes)) changes.push(saved);
       // This node may have voted for the unreadable proposal, so it must recover its votes from the others.
       else doubt(slot);
     }
@@ -218,7 +219,7 @@ export class Acceptor {
     // Abstain if too many proposals are pending, unless this one is among them. It then takes no more room,
     // and only deciding it can make room.
     if (this.isFull(slot, encoded.length) && !this.held.knows(proposal)) return done(ABSTENTION);
-    const hasChanges = keysNeedingBaseRecords(encoded).length > 0;
+    const hasChanges = proposalHasChanges(encoded);
     // A yes promises that the proposal survives a crash. A proposal that holds only changes does so only if
     // the records that they apply to are on disk too.
     const isSafe = !hasChanges || this.bases.areSafe(proposal);
@@ -264,11 +265,7 @@ export class Acceptor {
       this.store.putSynced(proposalRowKey(proposal), value, true);
       this.persist(slot, promised, logged);
     }
-    const held = this.held.hold(
-      row.proposal,
-      isSafe ? hasChanges : keysNeedingBaseRecords(row.bytes).length > 0,
-      value,
-    );
+    const held = this.held.hold(row.proposal, isSafe ? hasChanges : proposalHasChanges(row.bytes), value);
   }
 
   /** Whether the slot has no room for a new proposal of this length. */
@@ -316,8 +313,7 @@ export class Acceptor {
       const proposal = this.held.underHighestBallot(told);
       const row = encodeRebasedProposal(proposal, this.store);
       this.store.putSynced(proposalRowKey(proposal), withCrcPrefix(row.bytes));
-      if (!this.held.has(proposal))
-        this.held.hold(row.proposal, keysNeedingBaseRecords(row.bytes).length > 0);
+      if (!this.held.has(proposal)) this.held.hold(row.proposal, proposalHasChanges(row.bytes));
     }
     return this.store.putSynced(promiseRowKey(slot), encodePromiseRowValue(promised.ballot));
   }

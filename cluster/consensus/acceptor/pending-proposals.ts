@@ -22,9 +22,9 @@ import { asReplicaCacheEntry, contextDominates, sameRecord, seenHlcInContext } f
 import {
   encodeRebasedProposal,
   forEachEncodedRecordOfProposal,
-  keysNeedingBaseRecords,
   type Proposal,
   type ProposedKeyWrite,
+  proposalHasChanges,
   sameProposal,
 } from '../proposal.js';
 import { LargeProposalThrottle } from './long-proposal-pace.js';
@@ -361,7 +361,7 @@ export class AcceptorPendingProposals {
     // votes from the other replicas.
     if (row === undefined) return;
     held.proposal = row.proposal;
-    held.isChange = keysNeedingBaseRecords(row.bytes).length > 0;
+    held.isChange = proposalHasChanges(row.bytes);
     this.store.putRow(proposalRowKey(proposal), withCrcPrefix(row.bytes));
   }
 

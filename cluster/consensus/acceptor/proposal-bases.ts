@@ -4,11 +4,7 @@ import {
   type RecordStore,
   whenRecordsInCommitLog,
 } from '../../../storage/records/index.js';
-import {
-  DAMAGED_RECORD_PLACEHOLDER,
-  type KeyRecord,
-  type WriterIdInternTable,
-} from '../../../storage/values/index.js';
+import type { KeyRecord, WriterIdInternTable } from '../../../storage/values/index.js';
 import type { Ballot } from '../../paxos/index.js';
 import {
   applyCollectionChange,
@@ -19,12 +15,15 @@ import {
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, sameRecord, seenHlcInContext } from '../../versions/index.js';
 import {
-  decodeProposal,
   type EncodedProposal,
   keysNeedingBaseRecords,
+  type ParsedProposalKey,
   type Proposal,
+  type ProposedKeyWrite,
+  parseProposalKeys,
   pinKeys,
   type RebuildRecordCallback,
+  rebuildProposedKey,
 } from '../proposal.js';
 import type { AcceptorPendingProposals } from './pending-proposals.js';
 
@@ -66,12 +65,15 @@ export class ProposalBaseRecords {
    *
    * `behind` lists the entries whose base is missing and worth fetching: they are huge, are the source of a
    * moved value, or have seen nothing that the proposal has not. They are pinned during the call.
+   *
+   * `next` starts the passes that follow the decoding: the rebuilding of the records, and `done`.
    */
   complete(
     bytes: Buffer,
     slot: number,
     ballot: Ballot,
     done: (proposal: Proposal | undefined, behind: readonly RecordCacheEntry[]) => void,
+    next = (pass: () => void): void => pass(),
   ): void {
     const { store } = this;
     const entries = pinKeys(store, keysNeedingBaseRecords(bytes));
@@ -80,38 +82,35 @@ export class ProposalBaseRecords {
       done(proposal, behind);
       for (const entry of entries) store.unpin(entry);
     };
-    loadRecordsOfEntries(store, entries, () => {
-      if (entries.length > 0)
-        this.cold.load((visit) =>
-          decodeProposal(bytes, slot, ballot, store.writers, (key, { differences }) => {
-            visit(key, differences);
-            return { record: DAMAGED_RECORD_PLACEHOLDER };
-          }),
-        );
-      let isWhole = true;
-      // Decoding continues past a key whose base is missing, in order to find all such keys.
-      const rebuild: RebuildRecordCallback = (key, change) => {
-        const found = this.rebuild(key, change);
-        if (found !== undefined) return found;
-        isWhole = false;
-        const lacking = key.source ?? key;
-        const entry = store.peek(lacking.db, lacking.key);
-        if (
-          entry !== undefined &&
-          (key.source !== undefined ||
-            isHugeRecord(entry.record) ||
-            contextDominates(change.context, entry.record?.context ?? []))
-        )
-          behind.push(entry);
-        return { record: DAMAGED_RECORD_PLACEHOLDER };
-      };
-      const proposal = decodeProposal(bytes, slot, ballot, store.writers, rebuild);
-      if (proposal === undefined || !isWhole) end(undefined);
-      else if (this.areSafe(proposal)) end(proposal);
+    const parsed = parseProposalKeys(bytes, slot, store.writers);
+    if (parsed === undefined) return end(undefined);
+    const build = (): void => {
+      this.cold.load(parsed.filter((one) => 'change' in one));
+      // This continues past a key whose base is missing, in order to find all such keys.
+      const keys = parsed.map((one) => this.rebuildOrNote(one, behind));
+      if (!keys.every((one) => one !== undefined)) return end(undefined);
+      const proposal = { slot, ballot, keys };
+      if (this.areSafe(proposal)) next(() => end(proposal));
       // If that commit fails, `Acceptor.accept` finds the base unsafe, and writes a row that does not need
       // it.
       else whenRecordsInCommitLog(store, entries, () => end(proposal));
-    });
+    };
+    next(() => loadRecordsOfEntries(store, entries, build));
+  }
+
+  private rebuildOrNote(one: ParsedProposalKey, behind: RecordCacheEntry[]): ProposedKeyWrite | undefined {
+    const found = rebuildProposedKey(one, this.rebuild);
+    if (found !== undefined || !('change' in one)) return found;
+    const lacking = one.source ?? one;
+    const entry = this.store.peek(lacking.db, lacking.key);
+    if (
+      entry !== undefined &&
+      (one.source !== undefined ||
+        isHugeRecord(entry.record) ||
+        contextDominates(one.change.context, entry.record?.context ?? []))
+    )
+      behind.push(entry);
+    return undefined;
   }
 
   /**

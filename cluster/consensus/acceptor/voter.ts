@@ -18,6 +18,8 @@ import { AcceptorInboxesByLeader } from './leader-messages.js';
  * first attempt. After that, the leader is asked for the whole proposal.
  */
 const MAX_FETCHES = 2;
+/** Clients are served between the passes over a proposal with more bytes of changes. */
+const PAUSING_BYTES = 1 << 20;
 
 /** Answers the prepare requests and proposals of leaders on other nodes. */
 export class AcceptorRequestHandler {
@@ -157,14 +159,22 @@ export class AcceptorRequestHandler {
     };
     // A node that may not vote abstains at once, without fetching anything.
     if (!this.isAcceptorFor(slot, epoch) || !this.acceptor.mayVote(slot)) return abstain();
-    this.acceptor.bases.complete(bytes, slot, ballot, (proposal, behind) => {
+    const rebuilt = (proposal: Proposal | undefined, behind: readonly RecordCacheEntry[]): void => {
       if (behind.length === 0 || fetches === 0 || this.world.topology().alive[peer] !== 1)
         return end(proposal);
       this.fetchBases(peer, behind, abstain, (areThere) =>
         this.complete(peer, proposed, areThere ? fetches - 1 : 0, done),
       );
-    });
+    };
+    const pause = bytes.length > PAUSING_BYTES ? this.afterClients : undefined;
+    this.acceptor.bases.complete(bytes, slot, ballot, rebuilt, pause);
   }
+
+  /** The next turn reads the clients' commands, but sends their replies only at its end. */
+  private readonly afterClients = (run: () => void): void => {
+    const { clock } = this.world;
+    clock.defer(() => clock.defer(run));
+  };
 
   /**
    * Fetches base records from the leader, then calls `fetched`. If that takes long, calls `takesLong`

@@ -300,8 +300,10 @@ export class ShardLeader extends Leader {
     this.confirm(batch.waiting);
   }
 
+  /** A long script or command may have much to write at its end. */
   get expectsLongBatch(): boolean {
-    return !this.busy && this.queue.waiting.length * this.taskMs >= LONG_BATCH_MS;
+    const { length } = this.queue.waiting;
+    return !this.busy && length > 0 && (this.hasLongScript || length * this.taskMs >= LONG_BATCH_MS);
   }
 
   private batchState(replyLogEntries: ReplyLogEntries, knows: LeaderBatchState['knows']): LeaderBatchState {

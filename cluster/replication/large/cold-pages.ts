@@ -7,7 +7,6 @@ import {
 import {
   type BTreeNode,
   type CollectionElement,
-  type ElementDifference,
   type ElementSortKey,
   type ElementTree,
   isSameTreeNode,
@@ -15,6 +14,7 @@ import {
 } from '../../../storage/values/index.js';
 import type { Clock } from '../../environment.js';
 import type { CoordinatorRequest } from '../operation.js';
+import type { CollectionChange } from './collection-change.js';
 
 /**
  * One disk read loads the pages for about this many elements. Further requests wait for the next read, so
@@ -99,33 +99,24 @@ export class ProposalPagePrefetcher {
 
   constructor(private readonly store: RecordStore) {}
 
-  /**
-   * `each` passes the proposal's changes to `visit`. It is called only if pages were read from the disk since
-   * the last call, so a node with all pages cached does not decode the changes twice.
-   */
-  load(
-    each: (
-      visit: (
-        key: { readonly db: number; readonly key: string },
-        differences: readonly ElementDifference[],
-      ) => void,
-    ) => void,
-  ): void {
+  /** Does nothing unless pages were read from the disk since the last call, so cached pages cost no search. */
+  load(changes: readonly { db: number; key: string; change: Pick<CollectionChange, 'differences'> }[]): void {
     const { store } = this;
     const { reads } = store.bodies.cache.counters;
     if (reads === this.readsBefore) return;
     this.readsBefore = reads;
     const paths: UncachedElements[] = [];
     let room = 2 * MOST_AT_ONCE;
-    each(({ db, key }, differences) => {
-      if (differences.length > room) return;
+    for (const { db, key, change } of changes) {
+      const { differences } = change;
+      if (differences.length > room) continue;
       room -= differences.length;
       const path = coldPath(
         store.peek(db, key)?.record ?? null,
         differences.map(({ name }) => name),
       );
       if (path !== undefined) paths.push(path);
-    });
+    }
     for (let left = Math.max(0, ...paths.map(({ tree }) => tree.root.height + 1)); left > 0; left--)
       prefetchPagesBlocking(store.bodies, stubsOn(paths));
   }
