@@ -48,6 +48,10 @@ export const PAUSES: Readonly<Record<string, Case>> = {
     fill: [['CF.RESERVE grown 64 EXPANSION 1'], ['CF.INSERT grown ITEMS <f#>', 17_000]],
     run: ['CF.MEXISTS grown <e#>', 40_000],
   },
+  'CF.DEL that compacts 128 MB': {
+    fill: [['CF.RESERVE sparse 4096 EXPANSION 32768'], ['CF.INSERT sparse ITEMS <a>', 6]],
+    run: ['CF.DEL sparse a'],
+  },
   'BF.MEXISTS of 100,000 in 250 layers': {
     fill: [['BF.RESERVE layered 0.01 40 EXPANSION 1'], ['BF.MADD layered <f#>', 10_000]],
     run: ['BF.MEXISTS layered <e#>', 100_000],

@@ -96,6 +96,9 @@ const RULES = ['avg', 'twa', 'last', 'std.p'].flatMap((aggregator) =>
 );
 const SET_UP: readonly Command[] = [
   'CF.RESERVE {t}cuckoo 10000 BUCKETSIZE 8',
+  // Its copies of one item need a second sub-filter, and are so few that each delete compacts it.
+  'CF.RESERVE {t}grown 64 BUCKETSIZE 2 EXPANSION 1024',
+  `CF.INSERT {t}grown ITEMS ${'a '.repeat(5)}b`,
   'TOPK.RESERVE {t}top 3000 50 20 1',
   'CMS.INITBYDIM {t}sum 2000 100',
   'TDIGEST.CREATE {t}digest COMPRESSION 500',
@@ -111,6 +114,8 @@ const LONG_WRITES: readonly Command[] = [
   words('CMS.MERGE {t}sum 2 {t}counts {t}counts'),
   ['BF.MADD', '{t}bloom', ...MANY],
   ['CF.INSERT', '{t}cuckoo', 'ITEMS', ...MANY],
+  words('CF.DEL {t}grown b'),
+  words('CF.COMPACT {t}grown'),
   ['TOPK.ADD', '{t}top', ...MANY],
   ['TDIGEST.ADD', '{t}digest', ...MANY, ...MANY],
   words('TDIGEST.MERGE {t}merged 2 {t}digest {t}digest'),
@@ -134,6 +139,7 @@ const LONG_READS: readonly Command[] = [
 const LOOKS: readonly Command[] = [
   'GET {t}runs',
   'CMS.QUERY {t}sum item1',
+  'CF.DEBUG {t}grown',
   'TOPK.LIST {t}top WITHCOUNT',
   'ARSCAN {t}array 0 9999',
   'TDIGEST.QUANTILE {t}merged 0.1 0.5',

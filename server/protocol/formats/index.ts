@@ -51,6 +51,7 @@ export {
 } from './score.js';
 export { isKubernetesServiceVar } from './service-links.js';
 export { formatKeyForDisplay } from './shown-key.js';
+export { containsText } from './substring.js';
 export { LINE_END_REGEX, toUtf8WithoutBom } from './text-file.js';
 export { formatByteSize, formatSeconds } from './units.js';
 export { isPlainDefaultUser } from './user-line.js';

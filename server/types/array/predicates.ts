@@ -1,7 +1,7 @@
 // Compiles the predicates of ARGREP (EXACT, MATCH, GLOB and RE) into matchers. A matcher may pause within one
-// value, because its cost is the pattern's length times the value's.
+// value, because its cost may be the pattern's length times the value's.
 
-import { globMatchInSteps } from '../../protocol/formats/index.js';
+import { containsText, globMatchInSteps } from '../../protocol/formats/index.js';
 import { Refusal, throwCommandError } from '../../protocol/resp/index.js';
 import type { CommandWorkPacer, PausableSteps } from '../../values/data-types/index.js';
 import { RegexAutomaton } from './regex/automaton.js';
@@ -21,6 +21,8 @@ export type GrepMatcher = (value: string, pace: CommandWorkPacer) => PausableSte
 const MOST_STATES = 250_000;
 /** One unit of `CommandWorkPacer` compares so many bytes. */
 const COMPARISONS_IN_UNIT = 64;
+/** MATCH may pause after so many bytes of a value. */
+const WINDOW_BYTES = 1 << 16;
 
 export function compileGrepPredicates(
   predicates: readonly GrepPredicate[],
@@ -28,6 +30,7 @@ export function compileGrepPredicates(
 ): GrepMatcher[] {
   let states = 0;
   return predicates.map(({ word, pattern }): GrepMatcher => {
+    if (word === 'match') return substringTest(pattern, ignoresCase);
     if (word !== 're') return globTest(asGlob(word, pattern), pattern === '', ignoresCase);
     if (pattern === '') throwCommandError('ERR regular expression is empty');
     const expression = parseRegex(pattern, ignoresCase);
@@ -39,9 +42,23 @@ export function compileGrepPredicates(
 }
 
 function asGlob(word: string, pattern: string): string {
-  if (word === 'glob') return pattern;
-  const literal = pattern.replace(/[*?[\\]/g, '\\$&');
-  return word === 'exact' ? literal : `*${literal}*`;
+  return word === 'glob' ? pattern : pattern.replace(/[*?[\\]/g, '\\$&');
+}
+
+/** As a glob, a text that nearly matches everywhere would take its length times the value's. */
+function substringTest(text: string, ignoresCase: boolean): GrepMatcher {
+  const folded = (bytes: string): string =>
+    ignoresCase ? bytes.replace(/[A-Z]+/g, (capitals) => capitals.toLowerCase()) : bytes;
+  const needle = folded(text);
+  const stride = Math.max(WINDOW_BYTES, needle.length);
+  return function* (value, pace) {
+    for (let at = 0; at + needle.length <= value.length; at += stride) {
+      const window = value.slice(at, at + stride + needle.length);
+      if (containsText(folded(window), needle)) return true;
+      if (pace.isDueAfter(window.length / COMPARISONS_IN_UNIT)) yield;
+    }
+    return false;
+  };
 }
 
 /** Unlike an empty key, an empty value does not even match `*`. */

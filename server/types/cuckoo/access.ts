@@ -9,7 +9,11 @@ import { CUCKOO_FILTER, type CuckooHeader } from './layout.js';
 
 const ROW = { keys: ONE_KEY, since: '8.0.0', group: 'cf' } as const;
 export const CUCKOO_WRITE_SPEC = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
-export const CUCKOO_DELETE_SPEC = { ...ROW, flags: ['write', 'module', 'fast'] } as const;
+export const CUCKOO_DELETE_SPEC = {
+  ...ROW,
+  flags: ['write', 'module', 'fast'],
+  mayPause: () => true,
+} as const;
 export const CUCKOO_READ_SPEC = {
   ...ROW,
   flags: ['readonly', 'module', 'fast'],

@@ -1,6 +1,7 @@
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { ChunkedValueEditor, type MemoryMeter, type SliceableText } from '../../command-table/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
+import { CommandWorkPacer, type PausableSteps } from '../../values/data-types/index.js';
 import { alternateCuckooBucket, bucketInSubFilter, type CuckooItemHash } from './hashes.js';
 import {
   type CuckooHeader,
@@ -103,16 +104,22 @@ export class CuckooFilter {
     return true;
   }
 
+  /** Like `remove`, with the compaction that may follow it. */
+  *removeAndCompact(trace: CuckooItemHash): PausableSteps<boolean> {
+    const { compactsNext } = this;
+    const wasThere = this.remove(trace);
+    if (wasThere && compactsNext) yield* this.compact(false);
+    return wasThere;
+  }
+
   /** Removes one copy of the item. Returns false if there is none. */
   remove(trace: CuckooItemHash): boolean {
     const slot = this.newestSlot(trace, trace.fingerprint);
     if (slot === NOWHERE) return false;
-    const { compactsNext } = this;
     this.bytes.setByte(slot, FREE);
     // CF.LOADCHUNK may have brought fingerprints that the header does not count.
     this.items = Math.max(0, this.items - 1);
     this.deletes++;
-    if (compactsNext) this.compact(false);
     return true;
   }
 
@@ -120,10 +127,10 @@ export class CuckooFilter {
    * Moves fingerprints into older sub-filters, and drops the newest ones that are empty then. Unless it
    * `isThorough`, it ends after the first sub-filter that stays.
    */
-  compact(isThorough: boolean): void {
+  *compact(isThorough: boolean): PausableSteps {
     const { filters } = this;
     for (let index = filters.length - 1; index > 0 && !this.isExhausted; index--) {
-      const isEmpty = this.drain(index);
+      const isEmpty = yield* this.drain(index);
       if (isEmpty && index === filters.length - 1) filters.pop();
       else if (!isThorough) break;
     }
@@ -138,10 +145,12 @@ export class CuckooFilter {
   }
 
   /** Returns whether the sub-filter is empty afterwards. */
-  private drain(index: number): boolean {
+  private *drain(index: number): PausableSteps<boolean> {
+    const pace = new CommandWorkPacer();
     const { start, end } = this.filters[index];
     let isEmpty = true;
     for (let at = start; at < end; at += RUN_SLOTS) {
+      const { probes } = this;
       const run = this.bytes.slice(at, Math.min(end, at + RUN_SLOTS));
       this.probes += RUN_PROBES;
       if (this.isExhausted) return false;
@@ -153,6 +162,7 @@ export class CuckooFilter {
         if (this.addBefore(index, { fingerprint, bucket })) this.bytes.setByte(at + i, FREE);
         else isEmpty = false;
       }
+      if (pace.isDueAfter(this.probes - probes)) yield;
     }
     return isEmpty;
   }

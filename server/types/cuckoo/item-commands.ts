@@ -1,5 +1,4 @@
 import type { ServerCommandContext, ServerCommandSpec } from '../../call/index.js';
-import type { CommandHandlerContext } from '../../command-table/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import {
   hasEnoughArgsToTimeSliceWrite,
@@ -57,10 +56,19 @@ function insert(
   // As in Redis, a command that begins below the limit may grow the filter beyond it.
   if (filter.filters.length >= call.server.settings.values.cfMaxExpansions)
     throw new CommandError('Maximum expansions reached');
-  const steps = adding(filter, call.argv.slice(first), onlyNew);
-  call.compute(runAndCollectSketchPatches(filter, steps), ([changed, answers, patches]) => {
+  change(call, filter, adding(filter, call.argv.slice(first), onlyNew), replyWith);
+}
+
+/** Runs steps that change the filter, and stores it. */
+function change<Result>(
+  call: ServerCommandContext,
+  filter: CuckooFilter,
+  steps: PausableSteps<Result>,
+  replyWith: (result: Result) => void,
+): void {
+  call.compute(runAndCollectSketchPatches(filter, steps), ([changed, result, patches]) => {
     storeCuckooFilterInKey(call, changed, patches);
-    replyWith(answers);
+    replyWith(result);
   });
 }
 
@@ -104,20 +112,18 @@ function findMany(call: ServerCommandContext): void {
   );
 }
 
-function remove(call: CommandHandlerContext): void {
+function remove(call: ServerCommandContext): void {
   const filter = openCuckooIgnoringWrongType(call);
   if (filter === undefined) return call.reply.error('Not found');
-  const wasThere = filter.remove(hashCuckooItem(call.argv[2]));
-  storeCuckooFilterInKey(call, filter);
-  call.reply.boolean(wasThere);
+  change(call, filter, filter.removeAndCompact(hashCuckooItem(call.argv[2])), (wasThere) =>
+    call.reply.boolean(wasThere),
+  );
 }
 
-function compact(call: CommandHandlerContext): void {
+function compact(call: ServerCommandContext): void {
   const filter = openCuckooIgnoringWrongType(call);
   if (filter === undefined) return call.reply.error('Cuckoo filter was not found');
-  filter.compact(true);
-  storeCuckooFilterInKey(call, filter);
-  call.reply.ok();
+  change(call, filter, filter.compact(true), () => call.reply.ok());
 }
 
 const LOOKUP = 'O(F) for F sub-filters';

@@ -1,6 +1,6 @@
 // The values in a FILTER expression of VSIM, and the rules for converting and comparing them.
 
-import { strtod } from '../../../protocol/formats/index.js';
+import { containsText, strtod } from '../../../protocol/formats/index.js';
 
 /** A member of a list. A list within a list compares like the number 0, and is kept as that. */
 export type VsimFilterScalar = number | string | null;
@@ -9,8 +9,6 @@ export type VsimFilterValue = VsimFilterScalar | readonly VsimFilterScalar[] | V
 
 /** Redis reads no number from a longer text. */
 export const MAX_VSIM_FILTER_NUMBER_BYTES = 255;
-/** V8 finds a text of up to this length in linear time. */
-const SHORT_NEEDLE = 250;
 
 /** A list that is written in the expression. Looking into it costs the same whatever its length. */
 export class VsimFilterListLiteral {
@@ -49,7 +47,7 @@ export function areVsimFilterValuesEqual(a: VsimFilterValue, b: VsimFilterValue)
 
 /** Whether `part` is a member of a list, or a text within a text. */
 export function isVsimFilterValueIn(part: VsimFilterValue, whole: VsimFilterValue): boolean {
-  if (typeof whole === 'string') return typeof part === 'string' && contains(whole, part);
+  if (typeof whole === 'string') return typeof part === 'string' && containsText(whole, part);
   if (whole === null || typeof whole === 'number') return false;
   if (whole instanceof VsimFilterListLiteral) return whole.has(part);
   if (part === null) return whole.includes(null);
@@ -59,19 +57,4 @@ export function isVsimFilterValueIn(part: VsimFilterValue, whole: VsimFilterValu
       ? member === part
       : member !== null && vsimFilterValueToNumber(member) === number,
   );
-}
-
-/** A long needle is found after Knuth, Morris and Pratt, because `includes` may take quadratic time. */
-function contains(text: string, needle: string): boolean {
-  if (needle.length <= SHORT_NEEDLE || needle.length > text.length) return text.includes(needle);
-  const borders = new Int32Array(needle.length);
-  const extended = (length: number, char: string): number => {
-    let matched = length;
-    while (matched > 0 && needle[matched] !== char) matched = borders[matched - 1];
-    return needle[matched] === char ? matched + 1 : 0;
-  };
-  for (let at = 1; at < needle.length; at++) borders[at] = extended(borders[at - 1], needle[at]);
-  let matched = 0;
-  for (let at = 0; at < text.length && matched < needle.length; at++) matched = extended(matched, text[at]);
-  return matched === needle.length;
 }
