@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CORRUPT_RECORD, decodeRecord, type KeyRecord } from '../values/record.js';
 import { RecordScratchEncoder } from '../values/record-scratch.js';
+import { BodyBench } from './bodies.test-support.js';
 import { dataKey, nodeMetadataRowKey } from './key-layout.js';
 import type { RecordCacheEntry } from './record-cache.js';
 import { StoreBench } from './record-store.test-support.js';
@@ -40,6 +41,20 @@ function onDisk({ key, hash }: RecordCacheEntry): string | null {
   bench.settle();
   return found;
 }
+
+it('small changes of many large values take several turns', () => {
+  const bodies = new BodyBench();
+  const keys = Array.from({ length: 80 }, (_, i) => `set ${i}`);
+  const records = keys.map((key) => bodies.many(key, 600));
+  const entries = keys.map((key) => bodies.pinLoaded(key));
+  const { length } = bodies.batches;
+  for (const [i, entry] of entries.entries())
+    bodies.store.put(entry, bodies.changed(records[i], { new: '' }));
+  bodies.store.flush();
+  expect(bodies.batches).toHaveLength(length);
+  bodies.settle();
+  expect(bodies.batches).toHaveLength(length + 1);
+});
 
 describe('data beyond the write limit of one turn', () => {
   let a: RecordCacheEntry;

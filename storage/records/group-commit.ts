@@ -63,6 +63,8 @@ const KEPT_ENCODED_BYTES = 256 * 1024;
 const QUIET_BYTES = 1024 * 1024;
 /** The estimated number of bytes that one change of a large collection writes. */
 const CHANGE_BYTES = 256;
+/** Writing a large value takes as long as writing so many more bytes, however little has changed. */
+const BODY_WRITE_BYTES = 16 * 1024;
 const EMPTY = Buffer.alloc(0);
 const PROBE_ROW = Buffer.from('msync', 'latin1');
 
@@ -419,7 +421,7 @@ export class GroupCommit {
     )
       return this.addRemoval(commit, entry);
     if (entry.body !== null || largeSiblings(record ?? null) !== undefined)
-      return this.addLarge(commit, entry);
+      return BODY_WRITE_BYTES + this.addLarge(commit, entry);
     if (record == null) {
       this.remove(commit, entry);
       return 0;

@@ -29,15 +29,14 @@ function sourcesOf(call: CommandHandlerContext): BitmapString[] {
 
 /** Returns the chunks in which the result differs from a string that is no longer, unless most of them do. */
 function patchesOver(old: BitmapString, result: Buffer): RangeWrite[] | undefined {
-  const patches: RangeWrite[] = [];
+  const changed: [at: number, end: number][] = [];
   for (let at = 0; at < result.length; at += STRING_CHUNK_LIMITS.bytes) {
     const end = Math.min(result.length, at + STRING_CHUNK_LIMITS.bytes);
     OLD_CHUNK.fill(0, OLD_CHUNK.latin1Write(old.slice(at, end)), end - at);
     if (result.compare(OLD_CHUNK, 0, end - at, at, end) === 0) continue;
-    if (patches.push([at, result.latin1Slice(at, end)]) * STRING_CHUNK_LIMITS.bytes > result.length / 2)
-      return undefined;
+    if (changed.push([at, end]) * STRING_CHUNK_LIMITS.bytes > result.length / 2) return undefined;
   }
-  return patches;
+  return changed.map(([at, end]) => [at, result.latin1Slice(at, end)]);
 }
 
 /**

@@ -33,6 +33,8 @@ export const JOURNAL_EDIT_LIMITS = {
 };
 
 const Entry = { Removal: 0, Element: 1, Edit: 2 } as const;
+/** The usual bytes of an entry beside its name and payload. */
+const ENTRY_BYTES = 24;
 /** The edit of a payload that has not changed, as after `HEXPIRE`. No other edit is empty. */
 const UNCHANGED = '';
 
@@ -94,6 +96,10 @@ function afterEdit(
  * item, or 2 and an item whose payload is an edit.
  */
 export function writeLargeValueJournalRow(entries: readonly LargeValueJournalEntry[], out: PageWriter): void {
+  let bytes = 0;
+  for (const { name, element } of entries)
+    bytes += ENTRY_BYTES + name.length + (element?.payload.length ?? 0);
+  out.need(bytes);
   out.count(entries.length);
   for (const { name, element, isEdit } of entries) {
     out.count(element === undefined ? Entry.Removal : isEdit ? Entry.Edit : Entry.Element);

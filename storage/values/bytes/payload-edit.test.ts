@@ -37,8 +37,8 @@ it('another value has no edit', () => {
   expect(computePayloadEdit(TEXT, TEXT + TEXT)).toBeUndefined();
 });
 
-it('an edit does not apply to another payload', () => {
-  const edit = computePayloadEdit(TEXT, `${TEXT}more`)!;
+it.each(['more', ''])('an edit that adds "%s" does not apply to another payload', (end) => {
+  const edit = computePayloadEdit(TEXT, TEXT + end)!;
   expect(applyPayloadEdit(spliced(TEXT, 15, 1, 'x'), edit)).toBeUndefined();
   expect(applyPayloadEdit(TEXT.slice(0, 100), edit)).toBeUndefined();
 });

@@ -54,6 +54,9 @@ export function lengthAfterEdit(edit: string): number {
 /** Applies an edit to `before`. Returns undefined if the edit was made for another payload. */
 export function applyPayloadEdit(before: string, edit: string): string | undefined {
   const bytes = Buffer.from(edit, 'latin1');
+  // The versions of a field whose expiry changes then share one string.
+  if (keepsAll(bytes, before.length))
+    return crc32OfText(before) === bytes.readUInt32BE(4) ? before : undefined;
   return withPooledBuffer(bytes.readUInt32BE(0), (out) => {
     let end = 0;
     for (let at = HEAD_BYTES; at < bytes.length;) {
@@ -65,6 +68,15 @@ export function applyPayloadEdit(before: string, edit: string): string | undefin
     }
     return end === out.length && crc32(out, 0) === bytes.readUInt32BE(4) ? out.latin1Slice() : undefined;
   });
+}
+
+function keepsAll(edit: Buffer, length: number): boolean {
+  return (
+    edit.length === HEAD_BYTES + PIECE_BYTES &&
+    edit.readUInt32BE(0) === length &&
+    edit.readUInt32BE(HEAD_BYTES) === 0 &&
+    edit.readUInt32BE(HEAD_BYTES + 4) === length
+  );
 }
 
 function encode(pieces: readonly Piece[], after: string): string {

@@ -51,7 +51,7 @@ const LENGTH = 0;
 const CHUNK = 1;
 /** A read keeps at most this many chunks in memory at a time. */
 const CHUNKS_AT_ONCE = 256;
-const ZEROS = Buffer.alloc(STRING_CHUNK_LIMITS.bytes);
+const ZEROS = Buffer.alloc(STRING_CHUNK_LIMITS.bytes).latin1Slice();
 /** A reused buffer in which a chunk is patched. */
 const SCRATCH = Buffer.alloc(STRING_CHUNK_LIMITS.bytes);
 
@@ -227,10 +227,11 @@ export function applyRangeWrites(text: string, patches: readonly RangeWrite[], l
  * copy, so it does not keep a long argument in memory.
  */
 function patchedChunk(before: string, within: number, part: string): string {
-  const out = SCRATCH.subarray(0, Math.max(before.length, within + part.length));
-  out.fill(0, out.latin1Write(before));
-  out.latin1Write(part, within);
-  return ZEROS.compare(out, 0, out.length, 0, out.length) === 0 ? '' : out.latin1Slice();
+  if (before !== '') SCRATCH.latin1Write(before);
+  if (before.length < within) SCRATCH.fill(0, before.length, within);
+  const length = Math.max(before.length, within + SCRATCH.latin1Write(part, within));
+  const chunk = SCRATCH.latin1Slice(0, length);
+  return chunk === ZEROS.slice(0, length) ? '' : chunk;
 }
 
 function nameOf(kind: number, number: number): string {

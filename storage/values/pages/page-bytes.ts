@@ -116,7 +116,8 @@ export class PageWriter {
     if (place < 0) this.named = this.named.concat(writer);
   }
 
-  private need(more: number): void {
+  /** Makes room for so many more bytes. A writer that knows its size spares the copies of growing. */
+  need(more: number): void {
     if (this.at + more <= this.bytes.length) return;
     const larger = takePooledBuffer(2 * this.at + more + USUAL_BYTES);
     this.bytes.copy(larger, 0, 0, this.at);
