@@ -31,6 +31,8 @@ export class AcceptorRequestHandler {
   ];
   /** Entries whose fetch from the leader has been running for longer than `SLOW_RECORD_COPY_MS`. */
   private readonly copying = new Set<RecordCacheEntry>();
+  /** The next passes over the long proposals that have paused. */
+  private readonly paused = new Set<() => void>();
   private readonly inOrder: AcceptorInboxesByLeader;
 
   constructor(
@@ -171,10 +173,15 @@ export class AcceptorRequestHandler {
   }
 
   /** The next turn reads the clients' commands, but sends their replies only at its end. */
-  private readonly afterClients = (run: () => void): void => {
+  private readonly afterClients = (pass: () => void): void => {
     const { clock } = this.world;
-    clock.defer(() => clock.defer(run));
+    this.paused.add(pass);
+    clock.defer(() => clock.defer(() => this.resume(pass)));
   };
+
+  private resume(pass: () => void): void {
+    if (this.paused.delete(pass)) pass();
+  }
 
   /**
    * Fetches base records from the leader, then calls `fetched`. If that takes long, calls `takesLong`
@@ -233,6 +240,8 @@ export class AcceptorRequestHandler {
     const epoch = body.u32();
     const voted = this.wire.readSettled(body);
     if (voted === undefined) return false;
+    // The vote follows its proposal at once, and would be ignored while that pauses.
+    for (const pass of this.paused) this.resume(pass);
     this.acceptor.whenVoted(voted.slot, voted.ballot, ({ vote }) => {
       // The leader's vote and this node's vote choose the proposal, but only in the ring epoch in which the
       // leader checked that two votes are a majority (`shouldLeaderVoteFirst`). The leader may have sent its

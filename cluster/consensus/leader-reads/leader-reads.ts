@@ -12,7 +12,7 @@ import {
 import type { SlotRanges } from './slot-ranges.js';
 
 const NO_MAJORITY =
-  'NOQUORUM the command needs a majority of the replicas: check for nodes that are down, are still refilling a new disk, or have a full disk; nothing was read';
+  'NOQUORUM the command needs a majority of the replicas: check for nodes that are down, are still refilling a new disk, or have a full or failing disk; nothing was read';
 const NO_LEADER = 'NOQUORUM no node has caught up with a majority in time: try again; nothing was read';
 const NOT_SERVED = 'TRYAGAIN this node has left the cluster, or the cluster was sharded; nothing was read';
 const REPLY_LOST = 'NOQUORUM the reply of the leader was lost, and the command cannot be repeated';

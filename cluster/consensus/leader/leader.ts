@@ -110,6 +110,7 @@ export abstract class Leader extends LeaderTaskQueueingBase {
     this.preparePhase = new PreparePhase(register, world, {
       takeId: () => world.takeId(this),
       ended: (ask) => this.askEnds(ask),
+      needsMore: (ask) => this.needsMorePromises(ask),
       lost: (promised) => this.lose(promised),
       hopeless: (answers, needed) => this.backOff(tooFewVotersError(answers, needed)),
     });
@@ -221,10 +222,8 @@ export abstract class Leader extends LeaderTaskQueueingBase {
       this.first = this.ballot;
     }
     const isRead = this.knownKeys.isAnyUnheard(this.queue.first(), this.tenure);
-    // The catch-up needs the promise of a replica that has Merkle trees, and that one may answer last.
-    const isPatient = isRead || world.topology().failedRecounts.length > 0;
     this.enter('preparing');
-    this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isPatient, this.first);
+    this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead, this.first);
   }
 
   /**
@@ -343,6 +342,10 @@ export abstract class Leader extends LeaderTaskQueueingBase {
 
   /** Called when a script has needed a key that must first be read from a majority. */
   protected abstract missed(task: Task): void;
+
+  protected needsMorePromises(_ask: PrepareRound): boolean {
+    return false;
+  }
 
   /** Called when this node has won the lead. */
   protected termBegins(): void {

@@ -21,8 +21,8 @@ import {
  */
 const PATIENT_MS = 50;
 /**
- * If damaged records leave a key without a majority, how long after its start the request still waits for
- * further replicas, in ms. Half of `request-timeout` applies if that is less.
+ * If damaged records leave a key without a majority, or the leader `needsMore`, how long after its start the
+ * request still waits for further replicas, in ms. Half of `request-timeout` applies if that is less.
  */
 const SOUND_MS = 1000;
 /**
@@ -48,6 +48,8 @@ export interface PrepareEvents {
    * returns.
    */
   ended(ask: PrepareRound): void;
+  /** Whether the leader needs further promises than those of the majority that has answered. */
+  needsMore?(ask: PrepareRound): boolean;
   /**
    * Called when an acceptor has promised a higher ballot, or with `NO_BALLOT` when the request has timed out.
    */
@@ -298,10 +300,11 @@ export class PreparePhase implements OutstandingPrepare {
       // too few intact records so far. Ending either wait early is safe: `KeysReadFromMajority` then has a
       // record written again before it is shown, and refuses a key that has no majority of intact records.
       if (ask.patient && lasted < PATIENT_MS && isPromiseWorthAwaiting(topology(), register, ask)) return;
-      const isUntold =
+      const isTooFew =
         lasted < Math.min(SOUND_MS, requestTimeout() / 2) &&
-        ask.entries.some((_, i) => countRepliesWithIntactRecord(ask, i) < needed);
-      if (isUntold && replicasYetToPromise(topology(), register, ask).length > 0) return;
+        (this.events.needsMore?.(ask) ||
+          ask.entries.some((_, i) => countRepliesWithIntactRecord(ask, i) < needed));
+      if (isTooFew && replicasYetToPromise(topology(), register, ask).length > 0) return;
       // Renew old promises before counting them. A replica may have lost its disk since it promised, and have
       // recovered without the promise.
       if (!ask.time.areVotesFresh(() => this.mayEnd(ask))) return;

@@ -171,6 +171,14 @@ export class ShardLeader extends Leader {
     world.plan(this);
   }
 
+  /** Readers wait for a catch-up with a replica that has Merkle trees, and that one may answer last. */
+  protected override needsMorePromises({ answers }: PrepareRound): boolean {
+    const topology = this.world.topology();
+    if (!this.isLinkWanted || topology.failedRecounts.length === 0) return false;
+    const peers = this.catchUp.comparable(this.promised.union(answers));
+    return !isMajorityWithSelf(topology, this.register, peers);
+  }
+
   private get hasOwnPromise(): boolean {
     return this.world.acceptor.follows(this.register, this.world.proposer);
   }

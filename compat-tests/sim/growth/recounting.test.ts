@@ -87,7 +87,7 @@ it('a node leaves the lead to others until it has counted its keys, so searches 
   expectAllKeys(scene);
 });
 
-it('a leader that was elected by a follower without counts catches up with the other one', () => {
+it.each([1, 60])('a leader catches up with the only follower that has counted, %i ms away', (ms) => {
   const scene = new SeriesScene(LAYOUTS[1]);
   const { world } = scene;
   const leader = leaderOf(scene);
@@ -98,8 +98,9 @@ it('a leader that was elected by a follower without counts catches up with the o
   leader.start();
   world.runFor(5000);
   expect(scene.askAt(leader, 'SET k0 w')).toBe('OK');
+  world.network.delay = (...ends) => (ends.includes(sound.address) ? ms : 1);
   sound.start();
-  world.runFor(5000);
+  world.runFor(10_000);
   expect(scene.askAt(leader, 'SET k0 x')).toBe('OK');
   expectAllKeys(scene);
   expect(uncounted.instance!.assembly.records.recounter.known).toBe(false);

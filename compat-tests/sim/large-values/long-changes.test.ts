@@ -72,3 +72,23 @@ describe.each(LAYOUTS.slice(1, 3))('with $name', (layout) => {
     });
   });
 });
+
+it("a follower counts its leader's vote, which comes right behind a long change", () => {
+  const scene = new SeriesScene(LAYOUTS[1], { cacheBytes: 64 << 20 });
+  const [leader, follower] = scene.world
+    .replicasOf('{t}')
+    .map(({ instance }) => instance!.assembly.registers);
+  scene.ask(hset(2 * FIELDS, 'a'));
+  scene.world.runFor(1000);
+  vi.spyOn(leader.shardLeader(0).commitNotifier, 'hasStraggler', 'get').mockReturnValue(true);
+  const votes: string[] = [];
+  const whenVoted = follower.acceptor.whenVoted.bind(follower.acceptor);
+  follower.acceptor.whenVoted = (slot, ballot, done) =>
+    whenVoted(slot, ballot, (own) => {
+      votes.push(own.vote);
+      done(own);
+    });
+  expect(scene.ask(hset(FIELDS, 'c'))).toBe('0');
+  scene.world.runFor(100);
+  expect(votes).toEqual(['yes']);
+});

@@ -31,3 +31,9 @@ it('MATCH takes steps by the length of the value, and not of its text', () => {
   expect(pauses).toBeGreaterThan(2);
   expect(search('match', `${'a'.repeat(300)}b`, value)).toEqual({ matches: false, pauses });
 });
+
+it('MATCH pauses within a long text', () => {
+  const text = 'aA'.repeat(1 << 20);
+  const { matches, pauses } = search('match', text, text.toLowerCase(), true);
+  expect([matches, pauses > 5]).toEqual([true, true]);
+});

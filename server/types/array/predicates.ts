@@ -23,6 +23,8 @@ const MOST_STATES = 250_000;
 const COMPARISONS_IN_UNIT = 64;
 /** MATCH may pause after so many bytes of a value. */
 const WINDOW_BYTES = 1 << 16;
+/** A longer text of MATCH runs as a glob, which can also pause within the text. */
+const SEARCHED_TEXT_BYTES = 4096;
 
 export function compileGrepPredicates(
   predicates: readonly GrepPredicate[],
@@ -30,7 +32,7 @@ export function compileGrepPredicates(
 ): GrepMatcher[] {
   let states = 0;
   return predicates.map(({ word, pattern }): GrepMatcher => {
-    if (word === 'match') return substringTest(pattern, ignoresCase);
+    if (word === 'match' && pattern.length <= SEARCHED_TEXT_BYTES) return substringTest(pattern, ignoresCase);
     if (word !== 're') return globTest(asGlob(word, pattern), pattern === '', ignoresCase);
     if (pattern === '') throwCommandError('ERR regular expression is empty');
     const expression = parseRegex(pattern, ignoresCase);
@@ -42,7 +44,9 @@ export function compileGrepPredicates(
 }
 
 function asGlob(word: string, pattern: string): string {
-  return word === 'glob' ? pattern : pattern.replace(/[*?[\\]/g, '\\$&');
+  if (word === 'glob') return pattern;
+  const literal = pattern.replace(/[*?[\\]/g, '\\$&');
+  return word === 'exact' ? literal : `*${literal}*`;
 }
 
 /** As a glob, a text that nearly matches everywhere would take its length times the value's. */
@@ -50,10 +54,9 @@ function substringTest(text: string, ignoresCase: boolean): GrepMatcher {
   const folded = (bytes: string): string =>
     ignoresCase ? bytes.replace(/[A-Z]+/g, (capitals) => capitals.toLowerCase()) : bytes;
   const needle = folded(text);
-  const stride = Math.max(WINDOW_BYTES, needle.length);
   return function* (value, pace) {
-    for (let at = 0; at + needle.length <= value.length; at += stride) {
-      const window = value.slice(at, at + stride + needle.length);
+    for (let at = 0; at + needle.length <= value.length; at += WINDOW_BYTES) {
+      const window = value.slice(at, at + WINDOW_BYTES + needle.length);
       if (containsText(folded(window), needle)) return true;
       if (pace.isDueAfter(window.length / COMPARISONS_IN_UNIT)) yield;
     }
