@@ -2,7 +2,7 @@ import { Acceptor } from '../../../cluster/consensus/acceptor/acceptor.js';
 import { ReadsAwaitingProposals } from '../../../cluster/consensus/acceptor/waiting-readers.js';
 import { KeysAwaitingVoterCatchUp } from '../../../cluster/consensus/leader/lagging-keys.js';
 import { RoundVoteTracker } from '../../../cluster/consensus/leader/round-time.js';
-import { SlowMembers } from '../../../cluster/membership/slow-members.js';
+import { FailingDisks } from '../../../cluster/membership/failing-disks.js';
 import type { PendingProposalWaitLevel } from '../../../storage/records/index.js';
 import {
   laggingReplica,
@@ -30,7 +30,7 @@ export const laggingMutants: readonly Mutant[] = [
     'reads need votes',
     'reads go through the register although the disks have no room for votes',
     readsOnFullDisks,
-    () => replace(SlowMembers.prototype, 'countFailingDisks', () => () => {}),
+    () => replace(FailingDisks.prototype, 'membersWith', () => () => []),
   ),
   inScene(
     'reads wait for room',
