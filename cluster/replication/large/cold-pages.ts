@@ -99,7 +99,7 @@ export class ProposalPagePrefetcher {
 
   constructor(private readonly store: RecordStore) {}
 
-  /** Does nothing unless pages were read from the disk since the last call, so cached pages cost no search. */
+  /** Does nothing unless pages were read from the disk since the last call. */
   load(changes: readonly { db: number; key: string; change: Pick<CollectionChange, 'differences'> }[]): void {
     const { store } = this;
     const { reads } = store.bodies.cache.counters;
