@@ -1,4 +1,5 @@
 import { type CommandTableEntry, type KeySpec, keySpecsOf } from '../../command-table/index.js';
+import { lowerCaseAsciiOnly } from '../../protocol/formats/index.js';
 import type { AclDenial } from './denial.js';
 import {
   accessBitsOfKeyFlags,
@@ -18,12 +19,7 @@ import {
   selectorAllowsAll,
   selectorAllowsKeyPrefix,
 } from './selector.js';
-import {
-  type AclRuleContext,
-  applyRuleToSelector,
-  emptyAclSelector,
-  lowerCaseAsciiOnly,
-} from './selector-rules.js';
+import { type AclRuleContext, applyRuleToSelector, emptyAclSelector } from './selector-rules.js';
 
 /**
  * The context for parsing rules that a node has already validated and printed. Command names are not checked

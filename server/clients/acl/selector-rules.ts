@@ -1,4 +1,5 @@
 import { type CommandTable, isUnsupportedCommand } from '../../command-table/index.js';
+import { lowerCaseAsciiOnly } from '../../protocol/formats/index.js';
 import { type AclSelector, KEY_READ_ACCESS, KEY_WRITE_ACCESS } from './selector.js';
 
 /**
@@ -38,11 +39,6 @@ const AFTER_ALL_CHANNELS =
  */
 export function hasWhitespaceOrNul(text: string): boolean {
   return /[ \t\n\v\f\r\0]/.test(text);
-}
-
-/** Lowercases only ASCII letters, because other bytes may be parts of UTF-8 characters. */
-export function lowerCaseAsciiOnly(text: string): string {
-  return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
 export function emptyAclSelector({ allChannels }: AclRuleContext): AclSelector {

@@ -1,4 +1,5 @@
 import { parseConsistencyLevel } from '../../../cluster/ring/index.js';
+import { lowerCaseAsciiOnly } from '../../protocol/formats/index.js';
 import { beforeNul, splitInlineArguments } from '../../protocol/resp/index.js';
 import { AclRights, PREVALIDATED_RULE_CONTEXT, parseAclRights } from './rights.js';
 import type { AclSelector } from './selector.js';
@@ -7,7 +8,6 @@ import {
   type AclRuleContext,
   applyRuleToSelector,
   emptyAclSelector,
-  lowerCaseAsciiOnly,
   RuleError,
 } from './selector-rules.js';
 import { type AclLoginSettings, DISABLED_LOGIN, sha256OfPassword, User } from './user.js';

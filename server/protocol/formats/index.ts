@@ -1,5 +1,6 @@
 // Small formats that several components read and write: numbers, scores, patterns and units.
 
+export { lowerCaseAsciiOnly } from './ascii-case.js';
 export { RespCommandBuffer } from './command-buffer.js';
 export {
   EARTH_RADIUS_M,

@@ -1,4 +1,5 @@
 // Reads the arguments of FT.AGGREGATE. Names and expressions are checked later, in `plan.ts`.
+import { lowerCaseAsciiOnly } from '../../protocol/formats/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import {
   badArgumentsError,
@@ -157,9 +158,7 @@ export class AggregateRequest {
       const name = words.peek();
       words.next('REDUCE');
       const args = words.list(name);
-      const generated = `__generated_alias${name}${args.map(stripAtSign)}`.replace(/[A-Z]+/g, (letters) =>
-        letters.toLowerCase(),
-      );
+      const generated = lowerCaseAsciiOnly(`__generated_alias${name}${args.map(stripAtSign)}`);
       reducers.push({ name, args, alias: words.accept('AS') ? words.next('AS') : generated });
     }
     this.steps.push({ kind: 'group', properties, reducers });

@@ -1,6 +1,7 @@
 // Splits field values into search terms and tags. The results are stored in the indexes on disk, so any
 // change of these rules requires rebuilding the indexes.
 
+import { lowerCaseAsciiOnly } from '../../protocol/formats/index.js';
 import { fromUtf8ByteString, toUtf8ByteString } from '../../protocol/resp/index.js';
 import { CHINESE_TEXT_RUN_REGEX, eachChineseWord } from './chinese.js';
 import type { TermPositions } from './document.js';
@@ -41,7 +42,7 @@ export function stopWordsOf({ stopWords }: IndexDefinition): ReadonlySet<string>
 export function foldCase(bytes: string): string {
   if (!NOT_ASCII.test(bytes)) return bytes.toLowerCase();
   const text = fromUtf8ByteString(bytes);
-  if (text === undefined) return bytes.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+  if (text === undefined) return lowerCaseAsciiOnly(bytes);
   // A final sigma would keep a prefix from matching the word that it begins.
   return toUtf8ByteString(text.toLowerCase().replaceAll('ς', 'σ'));
 }

@@ -1,7 +1,7 @@
 // Compiles the predicates of ARGREP (EXACT, MATCH, GLOB and RE) into matchers. A matcher may pause within one
 // value, because its cost may be the pattern's length times the value's.
 
-import { containsText, globMatchInSteps } from '../../protocol/formats/index.js';
+import { containsText, globMatchInSteps, lowerCaseAsciiOnly } from '../../protocol/formats/index.js';
 import { Refusal, throwCommandError } from '../../protocol/resp/index.js';
 import type { CommandWorkPacer, PausableSteps } from '../../values/data-types/index.js';
 import { RegexAutomaton } from './regex/automaton.js';
@@ -51,8 +51,7 @@ function asGlob(word: string, pattern: string): string {
 
 /** As a glob, a text that nearly matches everywhere would take its length times the value's. */
 function substringTest(text: string, ignoresCase: boolean): GrepMatcher {
-  const folded = (bytes: string): string =>
-    ignoresCase ? bytes.replace(/[A-Z]+/g, (capitals) => capitals.toLowerCase()) : bytes;
+  const folded = (bytes: string): string => (ignoresCase ? lowerCaseAsciiOnly(bytes) : bytes);
   const needle = folded(text);
   return function* (value, pace) {
     for (let at = 0; at + needle.length <= value.length; at += WINDOW_BYTES) {

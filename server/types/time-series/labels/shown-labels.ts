@@ -1,3 +1,4 @@
+import { lowerCaseAsciiOnly } from '../../../protocol/formats/index.js';
 import type { SeriesLabel } from '../layout.js';
 import { failTimeSeries, indexOfKeyword } from '../words.js';
 
@@ -31,10 +32,8 @@ export function selectLabels(
   labels: readonly SeriesLabel[],
 ): readonly (SeriesLabel | [string, undefined])[] {
   if (shown === 'all') return labels;
-  return shown.map((name) => labels.find(([own]) => folded(own) === folded(name)) ?? [name, undefined]);
-}
-
-/** Changes only ASCII letters, because other characters are bytes of UTF-8. */
-function folded(name: string): string {
-  return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+  return shown.map(
+    (name) =>
+      labels.find(([own]) => lowerCaseAsciiOnly(own) === lowerCaseAsciiOnly(name)) ?? [name, undefined],
+  );
 }
