@@ -283,14 +283,7 @@ export function keysNeedingBaseRecords(bytes: Buffer): DbAndKey[] {
 
 /** Whether the encoded proposal holds any key only as a change. */
 export function proposalHasChanges(bytes: Buffer): boolean {
-  for (let at = COUNT_BYTES; at + KEY_HEAD_BYTES <= bytes.length;) {
-    const head = at + KEY_HEAD_BYTES + bytes.readUInt32BE(at + 1);
-    if (head > bytes.length) break;
-    const length = bytes.readUInt32BE(head - 4);
-    if (length >= IS_CHANGE) return true;
-    at = head + length;
-  }
-  return false;
+  return keysNeedingBaseRecords(bytes).length > 0;
 }
 
 /** A key of a proposal whose record has yet to be built from its base. */

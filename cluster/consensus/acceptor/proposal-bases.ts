@@ -66,7 +66,7 @@ export class ProposalBaseRecords {
    * `behind` lists the entries whose base is missing and worth fetching: they are huge, are the source of a
    * moved value, or have seen nothing that the proposal has not. They are pinned during the call.
    *
-   * `next` starts the passes that follow the decoding: the rebuilding of the records, and `done`.
+   * `next` may put off the rebuilding of the records, and the call of `done`, to a later turn.
    */
   complete(
     bytes: Buffer,

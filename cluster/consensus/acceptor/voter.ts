@@ -18,7 +18,7 @@ import { AcceptorInboxesByLeader } from './leader-messages.js';
  * first attempt. After that, the leader is asked for the whole proposal.
  */
 const MAX_FETCHES = 2;
-/** Clients are served between the passes over a proposal with more bytes of changes. */
+/** A proposal with changes that is longer than this is decoded, rebuilt and stored in separate turns. */
 const PAUSING_BYTES = 1 << 20;
 
 /** Answers the prepare requests and proposals of leaders on other nodes. */
@@ -172,7 +172,7 @@ export class AcceptorRequestHandler {
     this.acceptor.bases.complete(bytes, slot, ballot, rebuilt, pause);
   }
 
-  /** The next turn reads the clients' commands, but sends their replies only at its end. */
+  /** Waits two turns, because the clients' commands that the next turn reads are answered only at its end. */
   private readonly afterClients = (pass: () => void): void => {
     const { clock } = this.world;
     this.paused.add(pass);

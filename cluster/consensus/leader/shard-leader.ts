@@ -308,7 +308,7 @@ export class ShardLeader extends Leader {
     this.confirm(batch.waiting);
   }
 
-  /** A long script or command may have much to write at its end. */
+  /** With a long script or command, any batch may be the one that writes its large result. */
   get expectsLongBatch(): boolean {
     const { length } = this.queue.waiting;
     return !this.busy && length > 0 && (this.hasLongScript || length * this.taskMs >= LONG_BATCH_MS);

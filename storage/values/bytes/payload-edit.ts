@@ -54,7 +54,7 @@ export function lengthAfterEdit(edit: string): number {
 /** Applies an edit to `before`. Returns undefined if the edit was made for another payload. */
 export function applyPayloadEdit(before: string, edit: string): string | undefined {
   const bytes = Buffer.from(edit, 'latin1');
-  // The versions of a field whose expiry changes then share one string.
+  // Return the same string if nothing changes, as after `HEXPIRE`, so that both versions share its memory.
   if (keepsAll(bytes, before.length))
     return crc32OfText(before) === bytes.readUInt32BE(4) ? before : undefined;
   return withPooledBuffer(bytes.readUInt32BE(0), (out) => {
