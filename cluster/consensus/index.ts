@@ -28,6 +28,10 @@ export { WRITE_LACKS_ROOM_FAILURE, WRITE_TOO_LARGE_FAILURE } from './refusals.js
 export { PaxosRegisters } from './registers.js';
 export { replyLogLifeMs } from './reply-log.js';
 export { PaxosVersionWriterNames } from './serial-names.js';
-export { LeaderConfirmedReads } from './short-reads/borrowed-reads.js';
+export {
+  LeaderConfirmedReads,
+  type RecordLoan,
+  type RecordsAtOneMoment,
+} from './short-reads/borrowed-reads.js';
 export { CachedReads, type ReadCounterName } from './short-reads/cached-reads.js';
 export { FollowerReadChecks, type RecordForLeaderToConfirm } from './short-reads/read-checks.js';

@@ -47,6 +47,8 @@ export const ClusterLevel = {
   Arrays: 31,
   /** From this level, the reply to a retried step says whether it covers all attempts (`isReplyFinal`). */
   FinalReplies: 32,
+  /** From this level, a part may guard its keys against walks (`WALK_GUARD`). */
+  WalkGuards: 33,
 } as const;
 
 /** Whether the cluster has several shards, and runs requests across them as transactions. */

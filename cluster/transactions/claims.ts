@@ -16,6 +16,7 @@ const USES = 4;
 const HASHES = 1 << 20;
 const WHOLE_SLOT = 0;
 const WHOLE_SHARD = SLOTS;
+const NO_SLOT = SLOTS + 1;
 /** More claims than this in one slot become one, so that comparing two requests takes bounded time. */
 const SLOT_CLAIMS_MAX = 16;
 
@@ -27,6 +28,12 @@ export function makeKeyClaim(slot: number, key: string | null, use: number): Key
 
 /** Claims every key of the shard in whose queue the claim stands. */
 export const makeWholeShardClaim = (use: number): KeyClaim => makeKeyClaim(WHOLE_SHARD, null, use);
+
+/**
+ * Names no key. It extends its part's guards to the walks of the shard, which meet no other guard. It is no
+ * slot's claim, so the many parts that have it are not compared with each other.
+ */
+export const WALK_GUARD: KeyClaim = makeKeyClaim(NO_SLOT, null, KeyClaimMode.Guards);
 
 const slotOfClaim = (claim: KeyClaim): number => Math.floor(claim / (USES * HASHES));
 const hashOf = (claim: KeyClaim): number => Math.floor(claim / USES) % HASHES;
@@ -105,7 +112,7 @@ export class KeyClaimIndex<T extends KeyClaimHolder> {
     for (const [slot, own] of claims.bySlot) {
       if (slot === WHOLE_SHARD) for (const any of this.bySlot.keys()) search(own, any);
       else {
-        search(own, slot);
+        if (slot !== NO_SLOT) search(own, slot);
         search(own, WHOLE_SHARD);
       }
     }

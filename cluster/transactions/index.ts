@@ -1,7 +1,14 @@
 // Transactions across shards. Each shard stores its part of a transaction, the first shard gives all
 // transactions one order, and each shard runs its parts in that order.
 
-export { type KeyClaim, KeyClaimMode, KeyClaimSet, makeKeyClaim, makeWholeShardClaim } from './claims.js';
+export {
+  type KeyClaim,
+  KeyClaimMode,
+  KeyClaimSet,
+  makeKeyClaim,
+  makeWholeShardClaim,
+  WALK_GUARD,
+} from './claims.js';
 export {
   crossShardTxnQueueOfRecord,
   idsOfQueuedWriteTransactions,

@@ -8,6 +8,7 @@ import {
   KeyClaimSet,
   makeKeyClaim,
   makeWholeShardClaim,
+  WALK_GUARD,
 } from './claims.js';
 import {
   decodeCrossShardTxnQueue,
@@ -55,10 +56,9 @@ interface QueuedPart extends Place {
 const WALKS = makeWholeShardClaim(KeyClaimMode.Reads);
 
 const isEitherGuard = (own: KeyClaim, held: KeyClaim): boolean =>
-  (isConditionKeyClaim(own) || isConditionKeyClaim(held)) &&
-  own !== WALKS &&
-  held !== WALKS &&
-  claimsConflict(own, held);
+  own === WALKS || held === WALKS
+    ? own === WALK_GUARD || held === WALK_GUARD
+    : (isConditionKeyClaim(own) || isConditionKeyClaim(held)) && claimsConflict(own, held);
 const isHeldGuard = (own: KeyClaim, held: KeyClaim): boolean =>
   isConditionKeyClaim(held) && isEitherGuard(own, held);
 

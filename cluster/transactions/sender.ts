@@ -57,6 +57,8 @@ export interface CrossShardTransaction {
   readonly flushes?: number;
   /** True if a part has guards. */
   readonly isConditional?: boolean;
+  /** If true, it ends with `BY_SENDER` when it meets a guard, and does not try again. */
+  readonly givesWay?: boolean;
   /** Gets what each part has told of its trial, once all are stored. Only its yes has them ordered. */
   readonly approve?: (trials: readonly string[], verdict: (mayOrder: boolean) => void) => void;
   /**
@@ -75,7 +77,7 @@ export interface CrossShardTransaction {
 
 /** The condition of this part did not hold, so nothing was applied. */
 export class TransactionConditionNotMet {
-  /** The outcome if `approve` says no. */
+  /** The outcome if `approve` says no, or the transaction `givesWay`. */
   static readonly BY_SENDER: TransactionConditionNotMet = new TransactionConditionNotMet(-1, '');
 
   constructor(
@@ -259,6 +261,7 @@ export class CrossShardTransactionDriver {
         failure.isInDoubt ? RequestFailure.of(failure.reason, FailureEffect.NotApplied) : failure,
       );
     this.counters.yielded++;
+    if (attempt.transaction.givesWay) return attempt.done(TransactionConditionNotMet.BY_SENDER);
     const triedMs = this.context.clock.elapsed() - attempt.begunMs;
     attempt.reserves = attempt.transaction.isConditional === true && triedMs >= RESERVE_AFTER_MS;
     attempt.backoffMs = Math.min(

@@ -40,6 +40,10 @@ export interface RecordForLeaderToConfirm {
   readonly read: number;
 }
 
+export interface RecordToBorrow extends RecordForLeaderToConfirm {
+  isLent: boolean;
+}
+
 /** Reads of one connection that wait together. */
 interface Waiter {
   unanswered: number;
@@ -113,7 +117,7 @@ export class FollowerReadChecks implements NodePart {
   }
 
   /** Fills in the records of one read from their leaders' caches. */
-  borrow(all: readonly RecordForLeaderToConfirm[], done: (areLent: boolean) => void): void {
+  borrow(all: readonly RecordToBorrow[], done: (areLent: boolean) => void): void {
     this.enqueue(PeerMessageType.RecordsAsk, all, 1, (lent) => done(lent === 1));
   }
 
@@ -192,7 +196,7 @@ export class FollowerReadChecks implements NodePart {
       const bytes = length === 0 || length === NOT_LENT ? null : body.bytes(length);
       const record = bytes && decodeRecord(fnv1a(one.key), writers, bytes, 0, bytes.length);
       if (record === CORRUPT_RECORD || length === NOT_LENT) refused.push(i);
-      else Object.assign(one, { record, mark, bytes: one.bytes + length });
+      else Object.assign(one, { record, mark, bytes: one.bytes + length, isLent: true });
     }
     return refused;
   }

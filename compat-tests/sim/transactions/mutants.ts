@@ -3,18 +3,26 @@ import { CachedReads } from '../../../cluster/consensus/short-reads/cached-reads
 import { FollowerReadChecks } from '../../../cluster/consensus/short-reads/read-checks.js';
 import { Coordinator } from '../../../cluster/replication/index.js';
 import {
+  type KeyClaim,
+  KeyClaimMode,
   type SendTransactionStep,
   TransactionPartQueue,
   TransactionSequencer,
   TransactionStepStatus,
+  WALK_GUARD,
 } from '../../../cluster/transactions/index.js';
 import type { KeyClaimingRequest } from '../../../cluster/transactions/part-queue.js';
 import { TransactionRecovery } from '../../../cluster/transactions/recovery.js';
-import { CrossShardTransactionDriver } from '../../../cluster/transactions/sender.js';
+import {
+  type CrossShardTransaction,
+  CrossShardTransactionDriver,
+} from '../../../cluster/transactions/sender.js';
 import { CrossShardRun } from '../../../server/execution/exec/across-shards/across-run.js';
+import { BorrowedReads } from '../../../server/execution/exec/across-shards/mixed-batch.js';
 import { SubtransactionRunner } from '../../../server/execution/exec/across-shards/part-run.js';
 import { CrossShardPipeline } from '../../../server/execution/exec/index.js';
-import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
+import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
+import { overtakenAfterConfirmation, walkAfterConfirmation, writtenAfterLoan } from './mixed-batch-scenes.js';
 import { conditionAfterChance } from './placed-reads.js';
 import {
   borrowedAroundTransfer,
@@ -31,8 +39,23 @@ import {
   waitingRead,
   writeSkew,
 } from './scenes.js';
+import { sharedConnections } from './shared-connections.js';
 
 const named = (name: string): string => `transactions: ${name}`;
+
+/** Takes the guard against walks from the parts that have it, and changes their other claims. */
+const withClaimsOfBatches = (change: (claim: KeyClaim) => KeyClaim): Undo =>
+  around<object, [CrossShardTransaction, () => void]>(
+    CrossShardTransactionDriver.prototype,
+    'start',
+    (_, start, transaction, done) => {
+      const parts = transaction.parts.map((part) => ({
+        ...part,
+        claims: part.claims.filter((claim) => claim !== WALK_GUARD).map(change),
+      }));
+      start(transaction.givesWay ? { ...transaction, parts } : transaction, done);
+    },
+  );
 
 export const transactionMutants: readonly Mutant[] = [
   ...(['math.random', 'SPOP'] as const).map((by) =>
@@ -120,6 +143,42 @@ export const transactionMutants: readonly Mutant[] = [
     "a connection's commands go to their shards at once",
     queuedBeforeStored,
     () => replace(CrossShardPipeline.prototype, 'takes', () => () => false),
+  ),
+  inScene(
+    named('unconfirmed batch'),
+    "a batch's reads are not confirmed behind its storing",
+    writtenAfterLoan,
+    () =>
+      around<BorrowedReads, [(areLatest: boolean) => void]>(
+        BorrowedReads.prototype,
+        'confirm',
+        (_, confirm, verdict) => {
+          const undo = replace(
+            FollowerReadChecks.prototype,
+            'confirm',
+            () => (_, done: (areSame: boolean) => void) => done(true),
+          );
+          confirm(verdict);
+          undo();
+        },
+      ),
+  ),
+  ...(
+    [
+      [
+        'unguarded batch',
+        'the writes of a batch with borrowed reads have no guards',
+        overtakenAfterConfirmation,
+      ],
+      ['unguarded batches', 'the same, in a random run', sharedConnections],
+    ] as const
+  ).map(([name, mistake, scene]) =>
+    inScene(named(name), mistake, scene, () =>
+      withClaimsOfBatches((claim) => claim - ((claim % 4) & KeyClaimMode.Guards)),
+    ),
+  ),
+  inScene(named('batch and walk'), 'a walk passes the guards of a batch', walkAfterConfirmation, () =>
+    withClaimsOfBatches((claim) => claim),
   ),
   inScene(named('split'), 'shards split although they have parts', partAcrossSplit, () =>
     replaceGetter(TransactionRecovery.prototype, 'hasParts', () => false),

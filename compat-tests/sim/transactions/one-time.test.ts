@@ -123,11 +123,13 @@ describe('a transaction across shards has one time', () => {
     const { scene, world, sender, other } = setUp();
     scene.ask(other, `SET ${B} lease PX ${2.5 * ROUNDS_MS}`);
     const release = scene.hold(sender, 'run', B);
-    const pipeline = scene.begin(sender, `INCR ${A}`, `GET ${B}`);
+    // With fewer writes, the pipeline would be no transaction.
+    const padding = [A, B, A].map((tag) => `DEL ${tag}none`);
+    const pipeline = scene.begin(sender, `INCR ${A}`, `GET ${B}`, ...padding);
     const renewal = scene.begin(other, ...multi(`INCR ${A}`, `PERSIST ${B}`));
     world.runFor(ROUNDS_MS);
     release();
-    expect([pipeline(), outcomeOf(renewal())]).toEqual(['1 nil', '[2 0]']);
+    expect([pipeline(), outcomeOf(renewal())]).toEqual(['1 nil 0 0 0', '[2 0]']);
   });
 });
 

@@ -256,15 +256,22 @@ export function expiringWatch(seed: number): readonly string[] {
   return scene.violations;
 }
 
-/** A job is stored and then queued on one connection, and the way to the job's shard is slow. */
-export function queuedBeforeStored(seed: number, isOneChunk = true): readonly string[] {
+/**
+ * A job is stored and then queued on one connection, and the way to the job's shard is slow. With `more`
+ * commands behind them, the two are in a transaction.
+ */
+export function queuedBeforeStored(
+  seed: number,
+  isOneChunk = true,
+  more: readonly string[] = [],
+): readonly string[] {
   const scene = new Across(seed);
   const { world, bystander } = scene;
   const releases = ['command', 'run'].map((kind) => scene.hold(bystander, kind, A));
   const link = new ClientLink(bystander);
-  const [store, queue] = [`SET ${A}job 1`, `RPUSH ${B}jobs job`].map((line) => line.split(' '));
+  const commands = [`SET ${A}job 1`, `RPUSH ${B}jobs job`, ...more].map((line) => line.split(' '));
   const replies: string[] = [];
-  for (const chunk of isOneChunk ? [[store, queue]] : [[store], [queue]]) {
+  for (const chunk of isOneChunk ? [commands] : commands.map((command) => [command])) {
     link.send(chunk, (some) => replies.push(...some.map(textOf)));
     world.runFor(ROUNDS_MS);
   }
@@ -273,8 +280,8 @@ export function queuedBeforeStored(seed: number, isOneChunk = true): readonly st
   const job = scene.begin(worker, `GET ${A}job`);
   for (const release of releases) release();
   if (isQueued) scene.expect('the job', job(), '1');
-  world.runUntil(() => replies.length === 2);
-  scene.expect('the replies', replies.join(' '), 'OK 1');
+  world.runUntil(() => replies.length === commands.length);
+  scene.expect('the replies', replies.slice(0, 2).join(' '), 'OK 1');
   return scene.violations;
 }
 

@@ -10,7 +10,8 @@ it('transactions with guards end while producers keep parts with their keys queu
   let pushes = 0;
   for (let i = 0; i < PRODUCERS; i++) {
     const link = new ClientLink(world.nodes[i % world.nodes.length]);
-    const pipeline = [`SET ${B}job${i} x`, `LPUSH ${A}q job`].map((line) => line.split(' '));
+    const job = [`SET ${B}job${i} x`, `LPUSH ${A}q job`];
+    const pipeline = [...job, ...job].map((line) => line.split(' '));
     const produce = () =>
       link.send(pipeline, () => {
         pushes++;

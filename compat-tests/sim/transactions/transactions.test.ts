@@ -57,6 +57,10 @@ it.each([
   ['a watched key does not change between its check and the run', writeSkew],
   ['a watched key does not expire between its check and the run', expiringWatch],
   ['a pipeline takes effect in its order', queuedBeforeStored],
+  [
+    'so does one that is a transaction',
+    (seed: number) => queuedBeforeStored(seed, true, [`INCR ${A}`, `INCR ${B}`]),
+  ],
   ['so do commands that are sent one by one', (seed: number) => queuedBeforeStored(seed, false)],
   ['shards do not split under a queued part', partAcrossSplit],
 ])('%s', (_, scene) => expect(scene(1)).toEqual([]));

@@ -47,6 +47,18 @@ export interface CrossSlotPopCandidate {
   isWanted(): boolean;
 }
 
+/** Reads that are in no part, and take effect at the same moment as the transaction (`mixed-batch.ts`). */
+export interface ReadsBesideTransaction {
+  /** Called while all parts are stored and guarded. Says whether the reads have the records of that moment. */
+  confirm(verdict: (areLatest: boolean) => void): void;
+}
+
+/** The outcome of a run with reads beside it that has met another request on its keys or theirs. */
+export const KEYS_CONTENDED: RequestFailure = RequestFailure.of(
+  'TRYAGAIN other requests use the same keys',
+  FailureEffect.NotApplied,
+);
+
 type Reports = (readonly [whole: number, report: ScriptMonitorAndAclReport])[];
 
 const isFailure = (answer: unknown): answer is RequestFailure => answer instanceof RequestFailure;
@@ -72,6 +84,7 @@ export class CrossShardRun {
     /** False for a pipeline, whose commands may be refused one by one. */
     private readonly isAtomic: boolean,
     private readonly done: CrossShardDone,
+    private readonly beside?: ReadsBesideTransaction,
   ) {
     this.split = new CommandsSplitByShard(
       host.node.topology,
@@ -122,9 +135,8 @@ export class CrossShardRun {
         expects,
         roles,
       });
-      return body === undefined
-        ? undefined
-        : { shard, claims: subtransactionKeyClaims(part, request.offer !== undefined), body };
+      const claims = subtransactionKeyClaims(part, request.offer !== undefined, this.beside !== undefined);
+      return body === undefined ? undefined : { shard, claims, body };
     });
     if (encoded.every((part) => part !== undefined)) return encoded;
     this.fail(
@@ -208,14 +220,27 @@ export class CrossShardRun {
     const { parts } = this.split;
     const encoded = this.encode(parts);
     if (encoded === undefined) return;
-    const isConditional = parts.some((part) => part.watches.length > 0 || mustMatchDryRunOutcome(part));
+    const { beside } = this;
+    const givesWay = beside !== undefined;
+    const isConditional =
+      givesWay || parts.some((part) => part.watches.length > 0 || mustMatchDryRunOutcome(part));
     const approve = (trials: readonly string[], verdict: (mayOrder: boolean) => void): void =>
-      this.tryCopies(parts, trials, verdict);
+      this.tryCopies(parts, trials, (mayOrder) =>
+        mayOrder && givesWay ? beside.confirm(verdict) : verdict(mayOrder),
+      );
     const flushes = this.request.queued.filter(isValidFlush).length;
-    const transaction = { parts: encoded, flushes, isConditional, approve, pop: this.request.offer };
+    const transaction = {
+      parts: encoded,
+      flushes,
+      isConditional,
+      givesWay,
+      approve,
+      pop: this.request.offer,
+    };
     this.host.transactions.start(transaction, (outcome) => {
       if (isFailure(outcome)) this.fail(outcome);
       else if (this.refusal !== undefined) this.fail(this.refusal);
+      else if (outcome === TransactionConditionNotMet.BY_SENDER && givesWay) this.fail(KEYS_CONTENDED);
       else if (outcome === TransactionConditionNotMet.BY_SENDER) this.transact();
       else if (outcome instanceof TransactionConditionNotMet)
         this.declined(parts[outcome.part], outcome.reason);

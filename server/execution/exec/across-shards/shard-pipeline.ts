@@ -1,25 +1,32 @@
 import { SERIAL, slotOf, supportsCrossShardTransactions } from '../../../../cluster/ring/index.js';
 import { FailureEffect, RequestFailure } from '../../../../cluster/rpc/index.js';
 import type { ExecCallback } from '../../../clients/state/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { argumentMemoryBytes } from '../request-memory.js';
 import { scriptCallerOf, withScriptMonitorAndAclLog } from '../scripts/script-caller.js';
 import { ExecRun } from '../transactions/exec-run.js';
-import { CrossShardRun } from './across-run.js';
+import { CrossShardRun, KEYS_CONTENDED } from './across-run.js';
 import { runReadsOnLeaderRecords } from './borrowed-run.js';
+import { BorrowedReads } from './mixed-batch.js';
+import { queuedCommandMayWrite } from './split.js';
 
 /** A transaction takes no further commands of a pipeline once it has so many, or so many bytes. */
 const BATCH_COMMANDS_MAX = 2048;
 const BATCH_BYTES_MAX = 1 << 20;
 /** Stands for the shard of a command whose keys are in several. */
 const SEVERAL = -1;
+/** Roughly how long a client waits for reads, for a shard's round, and for a transaction's three rounds. */
+const WAIT = { reads: 1, round: 3, transaction: 9 } as const;
+/** While others keep using its keys, a connection borrows for only one batch in so many. */
+const BORROWING_PAUSE_MAX = 64;
 const CLIENT_LEFT = RequestFailure.of('ERR the client has left', FailureEffect.NotApplied);
 
 /**
  * Keeps one connection's pipelined commands in order across shards. While they all go to one shard, that
  * shard's register keeps the order. Otherwise they are collected until the earlier ones have ended, and then
- * sent as one transaction.
+ * sent as one transaction, or one after the other if that is as quick.
  */
 export class CrossShardPipeline {
   private waiting: CommandCall[] = [];
@@ -28,6 +35,9 @@ export class CrossShardPipeline {
   private shard = SEVERAL;
   /** So many of the first waiting calls go shard by shard, because their transaction was not applied. */
   private unbatched = 0;
+  /** How many batches borrow no reads after the next contention, and how many have yet to go without. */
+  private borrowingPause = 0;
+  private unborrowed = 0;
   private isStarting = false;
   /** How long the waiting calls may have lain unread while the process was suspended, in ms. */
   private unreadMs = 0;
@@ -71,10 +81,9 @@ export class CrossShardPipeline {
     }
     const shard = this.shardOf(waiting[0]);
     if (running.size > 0 && (shard !== this.shard || shard === SEVERAL)) return false;
-    let alike = 1;
-    while (shard !== SEVERAL && alike < waiting.length && this.shardOf(waiting[alike]) === shard) alike++;
+    const alike = this.countAlike(0, shard, waiting.length);
     const joinable =
-      running.size > 0 || this.unbatched > 0 || alike === waiting.length ? 0 : this.countJoinable();
+      running.size > 0 || this.unbatched > 0 || alike === waiting.length ? 0 : this.countTogether();
     const calls = waiting.splice(0, Math.max(alike, joinable));
     this.unbatched = Math.max(0, this.unbatched - calls.length);
     this.shard = joinable > alike ? SEVERAL : shard;
@@ -90,12 +99,14 @@ export class CrossShardPipeline {
   /** A method of its own, so that the commands of one shard allocate no closure. */
   private startLate(calls: readonly CommandCall[], isTogether: boolean): void {
     const { host, unreadMs } = this;
-    const start = (): void =>
+    const start = (reads?: BorrowedReads): void =>
       host.node.calls.unread.begin(unreadMs, () => {
-        if (isTogether) this.startTogether(calls);
+        if (isTogether) this.startTogether(calls, reads, start);
         else for (const call of calls) host.start(call);
       });
-    if (this.shard === SEVERAL) runReadsOnLeaderRecords(host, calls, start);
+    if (this.shard !== SEVERAL) start();
+    else if (!calls.some(mayWrite)) runReadsOnLeaderRecords(host, calls, start);
+    else if (isTogether && --this.unborrowed < 0) BorrowedReads.of(host, calls, start);
     else start();
   }
 
@@ -104,6 +115,35 @@ export class CrossShardPipeline {
     if (row.oneKey) return topology.shardOf(slotOf(argv[1]));
     const shards = new Set(row.keysOf(argv, db).map(({ key }) => topology.shardOf(slotOf(key))));
     return shards.size === 1 ? [...shards][0] : SEVERAL;
+  }
+
+  /** Returns how many waiting calls in a row, between these indexes, go to this shard alone. It is at least 1. */
+  private countAlike(from: number, shard: number, end: number): number {
+    let next = from + 1;
+    while (shard !== SEVERAL && next < end && this.shardOf(this.waiting[next]) === shard) next++;
+    return next - from;
+  }
+
+  private countReads(from: number, end: number): number {
+    let next = from;
+    while (next < end && !mayWrite(this.waiting[next])) next++;
+    return next - from;
+  }
+
+  /**
+   * Returns how many of the first waiting calls go on together. A few writes go one after the other, and the
+   * reads between them together. That takes no longer than a transaction, and under half of its rounds.
+   */
+  private countTogether(): number {
+    const count = this.countJoinable();
+    let wait = 0;
+    for (let next = 0; next < count && wait <= WAIT.transaction;) {
+      const shard = this.shardOf(this.waiting[next]);
+      const [alike, reads] = [this.countAlike(next, shard, count), this.countReads(next, count)];
+      wait += reads >= alike ? WAIT.reads : shard === SEVERAL ? WAIT.transaction : WAIT.round;
+      next += Math.max(alike, reads);
+    }
+    return wait <= WAIT.transaction ? this.countReads(0, count) : count;
   }
 
   /** Returns how many of the first waiting calls can share a transaction. */
@@ -118,13 +158,20 @@ export class CrossShardPipeline {
     return count;
   }
 
-  private startTogether(calls: readonly CommandCall[]): void {
+  /** `again` starts the calls anew, all in the transaction. */
+  private startTogether(
+    calls: readonly CommandCall[],
+    reads: BorrowedReads | undefined,
+    again: () => void,
+  ): void {
     const { host } = this;
     const [first] = calls;
     const { client, server } = first.command;
-    const objection = host.objection(first);
-    if (objection !== null) return this.startApart(calls);
-    const queued = calls.map((call) => call.asQueued);
+    if (host.objection(first) !== null) {
+      reads?.giveUp();
+      return this.startApart(calls);
+    }
+    const queued = calls.filter((call) => reads?.calls.has(call) !== true).map((call) => call.asQueued);
     const caller = scriptCallerOf(first.command, queued, false);
     const input = {
       client,
@@ -135,18 +182,25 @@ export class CrossShardPipeline {
       receivedAt: first.receivedAt,
     };
     const end: ExecCallback = (outcome) => {
+      if (reads !== undefined) this.noteBorrowing(outcome === KEYS_CONTENDED);
+      if (!(outcome instanceof RequestFailure)) return answerAll(calls, outcome!, reads);
+      reads?.giveUp();
+      if (outcome === KEYS_CONTENDED) return again();
       // The combined transaction failed without effect. Run its commands separately, so that one failing
       // shard does not fail the commands for other shards.
-      if (outcome instanceof RequestFailure && !outcome.isInDoubt) return this.startApart(calls);
-      for (const [i, call] of calls.entries()) {
-        call.command.takeKeys(call.command.row.keysOf(call.command.argv, call.command.db));
-        if (outcome instanceof RequestFailure) call.finish(outcome);
-        else call.answered(outcome![i]);
-      }
+      if (!outcome.isInDoubt) return this.startApart(calls);
+      for (const call of calls) withKeys(call).finish(outcome);
     };
     const done = withScriptMonitorAndAclLog(server, input, end);
     const { request } = new ExecRun(host, input, first.now, done);
-    new CrossShardRun(host, request, false, ({ outcome, reports }) => done(outcome, reports)).start();
+    new CrossShardRun(host, request, false, ({ outcome, reports }) => done(outcome, reports), reads).start();
+  }
+
+  /** An attempt in vain costs rounds, and its guards hold others up. So each makes attempts rarer. */
+  private noteBorrowing(wasInVain: boolean): void {
+    const pause = this.borrowingPause;
+    this.unborrowed = wasInVain ? pause : 0;
+    this.borrowingPause = wasInVain ? Math.min(BORROWING_PAUSE_MAX, 2 * pause + 1) : pause >> 1;
   }
 
   private startApart(calls: readonly CommandCall[]): void {
@@ -155,6 +209,28 @@ export class CrossShardPipeline {
     this.unbatched = calls.length;
     this.flush();
   }
+}
+
+const mayWrite = ({ command }: CommandCall): boolean => queuedCommandMayWrite(command);
+
+/** `replies` are those of the calls that were not among the `reads`. */
+function answerAll(
+  calls: readonly CommandCall[],
+  replies: readonly ReplyBytes[],
+  reads?: BorrowedReads,
+): void {
+  let next = 0;
+  reads?.end();
+  for (const call of calls) {
+    if (reads?.calls.has(call)) reads.answer(call);
+    else withKeys(call).answered(replies[next++]);
+  }
+}
+
+function withKeys(call: CommandCall): CommandCall {
+  const { command } = call;
+  command.takeKeys(command.row.keysOf(command.argv, command.db));
+  return call;
 }
 
 /** A client that has left after a long wait may have read its keys to learn the outcome. */

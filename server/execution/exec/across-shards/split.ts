@@ -6,6 +6,7 @@ import {
   KeyClaimSet,
   makeKeyClaim,
   makeWholeShardClaim,
+  WALK_GUARD,
 } from '../../../../cluster/transactions/index.js';
 import { quoteKeyForError, type ServerContext } from '../../../call/index.js';
 import type { QueuedCommand, WatchedKey } from '../../../clients/state/index.js';
@@ -61,7 +62,7 @@ const STRAYS_MAX = 3;
 const keysOf = ({ row, argv, db }: QueuedCommand): string[] =>
   row.hasKeys ? row.keysOf(argv, db).map(({ key }) => key) : [];
 
-export const queuedCommandMayWrite = ({ row }: QueuedCommand): boolean =>
+export const queuedCommandMayWrite = ({ row }: Pick<QueuedCommand, 'row'>): boolean =>
   row.isWrite || row.savesResult !== undefined;
 
 /** Whether only a trial shows which slots the command of a transaction uses. */
@@ -315,14 +316,19 @@ export function mustMatchDryRunOutcome({ pieces }: ShardSubtransaction): boolean
 /**
  * Returns the part's claims on its keys. A command's trial result may depend on any key of its part, so all
  * of them are guarded against changes. A lone pop guards only the keys that it skips, so that many workers
- * can take from one queue at once.
+ * can take from one queue at once. With `guardsAll`, nothing else may use the keys before the part has run.
  */
-export function subtransactionKeyClaims(part: ShardSubtransaction, isLonePop = false): number[] {
+export function subtransactionKeyClaims(
+  part: ShardSubtransaction,
+  isLonePop: boolean,
+  guardsAll: boolean,
+): number[] {
   const { pieces, watches } = part;
   const claims = new KeyClaimSet(
     watches.map(({ key }) => makeKeyClaim(slotOf(key), key, KeyClaimMode.Guards)),
   );
-  const guards = mustMatchDryRunOutcome(part) ? KeyClaimMode.Guards : 0;
+  if (guardsAll) claims.add(WALK_GUARD);
+  const guards = guardsAll || mustMatchDryRunOutcome(part) ? KeyClaimMode.Guards : 0;
   for (const { command, role, expects } of pieces) {
     const { row, argv } = command;
     const use =
