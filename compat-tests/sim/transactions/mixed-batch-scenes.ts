@@ -2,7 +2,7 @@
 import { hashTagOfSlot } from '../../../cluster/ring/index.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
-import { A, Across, B } from './scenes.js';
+import { A, Across, B, ROUNDS_MS } from './scenes.js';
 
 /** A hash tag of a third shard, which the batch only reads. */
 export const READ = hashTagOfSlot(10_000);
@@ -49,6 +49,7 @@ export function walkAfterConfirmation(seed: number): readonly string[] {
   const release = scene.hold(sender, 'order');
   const batch = scene.begin(sender, ...BATCH);
   const walk = scene.begin(other, `INCR ${READ}`, 'KEYS {*}');
+  scene.world.runFor(3 * ROUNDS_MS);
   release();
   scene.expect('the batch', batch(), '1 1 1 1 nil');
   scene.expect(
