@@ -5,6 +5,7 @@ import {
   sliceableTextOfStringValue,
 } from '../../command-table/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
+import type { PausableSteps } from '../../values/data-types/index.js';
 import { type MergedTDigest, T_DIGEST_TYPE_ID, TDigest } from './digest.js';
 
 export const T_DIGEST_COMMAND_DEFAULTS = { keys: ONE_KEY, since: '8.0.0', group: 'tdigest' } as const;
@@ -26,7 +27,7 @@ export function requireTDigest(call: CommandHandlerContext, key = call.argv[1]):
 }
 
 /** Merges the buffer for this command alone. The stored value stays as it is. */
-export function tDigestWithBufferMerged(meter: MemoryMeter, digest: TDigest): MergedTDigest {
+export function tDigestWithBufferMerged(meter: MemoryMeter, digest: TDigest): PausableSteps<MergedTDigest> {
   meter.expect(COPIES_TO_MERGE * digest.payload.length);
-  return digest.merged();
+  return digest.merging();
 }

@@ -117,6 +117,14 @@ it('a compression beyond the limit, and a weight beyond 63 bits, are refused', (
   expect(() => double(2)).toThrow('ERR T-Digest: overflow detected');
 });
 
+it('a long buffer is read, sorted and merged in three steps, and a short one in one', () => {
+  const pausesWith = (count: number) => {
+    const values = Array.from({ length: count }, (_, i) => i);
+    return [...new TDigest(digestOf(10_000, values)).merging()].length;
+  };
+  expect([pausesWith(100), pausesWith(5000)]).toEqual([0, 2]);
+});
+
 describe('a dump', () => {
   const parts = (): RdbModuleField[] => partsOf(tDigestType, digestOf(100, [2, 1]));
 

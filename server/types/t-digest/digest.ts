@@ -4,7 +4,7 @@
 import type { RangeWrite } from '../../../storage/values/index.js';
 import type { SliceableText } from '../../command-table/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
-import { CommandWorkPacer, type PausableSteps } from '../../values/data-types/index.js';
+import { CommandWorkPacer, type PausableSteps, runStepsToEnd } from '../../values/data-types/index.js';
 import {
   type Centroids,
   centroidsOfValues,
@@ -89,15 +89,22 @@ export class TDigest {
     return this.header.merged === this.header.mergedWeight;
   }
 
-  /** An exact digest unites no values here, so that its estimates are exact. */
   merged(): MergedTDigest {
-    const { header } = this;
-    if (this.buffered === 0) return { ...header, centroids: this.centroids() };
+    return runStepsToEnd(this.merging());
+  }
+
+  /** An exact digest unites no values here, so that its estimates are exact. */
+  *merging(): PausableSteps<MergedTDigest> {
+    const { header, buffered } = this;
+    const centroids = this.centroids();
+    if (buffered === 0) return { ...header, centroids };
+    const pace = new CommandWorkPacer();
+    const values = this.buffer();
+    if (pace.isDueAfter(header.merged + buffered)) yield;
+    const sorted = centroidsOfValues(values);
+    if (pace.isDueAfter(buffered)) yield;
     const compression = this.isExact ? Number.POSITIVE_INFINITY : header.compression;
-    return {
-      ...header,
-      centroids: compressCentroids(this.centroids(), centroidsOfValues(this.buffer()), compression),
-    };
+    return { ...header, centroids: compressCentroids(centroids, sorted, compression) };
   }
 
   /** Returns patches if the values fit into the buffer, and otherwise a new payload. */

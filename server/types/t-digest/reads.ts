@@ -1,5 +1,6 @@
 import type { CommandHandlerContext, CommandSpec } from '../../command-table/index.js';
 import { formatScore, parseInteger, parseScore } from '../../protocol/formats/index.js';
+import { runStepsToEnd } from '../../values/data-types/index.js';
 import { failTDigest, requireTDigest, T_DIGEST_COMMAND_DEFAULTS, tDigestWithBufferMerged } from './access.js';
 import { type TDigest, tDigestCapacity } from './digest.js';
 import { TDigestEstimator } from './estimates.js';
@@ -29,7 +30,7 @@ function replyInteger({ reply }: CommandHandlerContext, number: number): void {
 
 function estimatesOf(call: CommandHandlerContext, digest: TDigest): TDigestEstimator | undefined {
   if (digest.observations === 0) return undefined;
-  const { centroids, min, max } = tDigestWithBufferMerged(call.meterOf(call.argv[1]), digest);
+  const { centroids, min, max } = runStepsToEnd(tDigestWithBufferMerged(call.meterOf(call.argv[1]), digest));
   return new TDigestEstimator(centroids, min, max);
 }
 

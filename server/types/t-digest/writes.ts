@@ -144,7 +144,7 @@ function* merging(
       throw new Refusal(
         `ERR this would merge more than ${MAX_CENTROIDS_PER_MERGE} centroids: use fewer t-digests at once`,
       );
-    const { centroids } = tDigestWithBufferMerged(meters[i], digest);
+    const { centroids } = yield* tDigestWithBufferMerged(meters[i], digest);
     if (pace.isDueAfter(1 + work)) yield;
     result = yield* mergeIntoTDigest(result, centroids, staysExact);
   }
