@@ -3,7 +3,7 @@
 
 import { type KeyRecord, visibleVersion, type WriterIdInternTable } from '../../storage/values/index.js';
 import { RequestFailure } from '../rpc/index.js';
-import { claimsConflict, KeyClaimMode, makeWholeShardClaim } from './claims.js';
+import { claimsConflict, KeyClaimMode, makeWholeShardClaim, WALK_GUARD } from './claims.js';
 import { decodeCrossShardTxnQueue, type SavedCrossShardTxnQueue } from './parts.js';
 import type { CrossShardTransactionDriver } from './sender.js';
 
@@ -41,4 +41,9 @@ export function idsOfQueuedWriteTransactions({ parts }: SavedCrossShardTxnQueue)
   return parts
     .filter(({ claims }) => claims.some((claim) => claimsConflict(ALL_KEYS, claim)))
     .map(({ id }) => id);
+}
+
+/** Returns the ids of the parts that may have taken effect already, although no shard has run one. */
+export function idsOfPartsWithWalkGuard({ parts }: SavedCrossShardTxnQueue): string[] {
+  return parts.filter(({ claims }) => claims.includes(WALK_GUARD)).map(({ id }) => id);
 }

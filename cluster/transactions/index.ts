@@ -11,6 +11,7 @@ export {
 } from './claims.js';
 export {
   crossShardTxnQueueOfRecord,
+  idsOfPartsWithWalkGuard,
   idsOfQueuedWriteTransactions,
   runWithShardWritesPaused,
 } from './holding.js';

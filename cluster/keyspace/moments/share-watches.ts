@@ -15,6 +15,7 @@ import { lacksWritableMajority } from '../../rpc/index.js';
 import {
   type CrossShardTransactionDriver,
   crossShardTxnQueueOfRecord,
+  idsOfPartsWithWalkGuard,
   idsOfQueuedWriteTransactions,
   runAllAndCollectResults,
   transactionQueueKey,
@@ -53,6 +54,9 @@ export interface PointInTimeReadScope {
   /** True if no write can run, so that the share needs no watch. */
   readonly isHeld?: boolean;
 }
+
+/** Returns the ids of some of a queue's parts. */
+type PartFilter = typeof idsOfQueuedWriteTransactions;
 
 interface Watch extends PointInTimeReadScope {
   readonly slots: SlotRanges;
@@ -103,7 +107,7 @@ export class PointInTimeReadValidator {
       const name = isHeld ? '' : this.watch(subject, job);
       return run(withLeaderReadResultHeader(job, request, true, (_, done) => done(name)));
     }
-    this.stampOf(set, db, job, (stamp) => {
+    const open = (stamp: ShardsStateBeforeKeyspaceRead): void => {
       const headOf: Parameters<typeof withLeaderReadResultHeader>[3] = (hasEnded, done) => {
         if (!hasEnded) return done(JSON.stringify(stamp));
         this.queues(job.slots!, (queues) => {
@@ -114,7 +118,10 @@ export class PointInTimeReadValidator {
         });
       };
       run(withLeaderReadResultHeader(job, request, false, headOf));
-    });
+    };
+    // No stamp shows a batch whose borrowed reads are confirmed, so wait for those, as far as they can end.
+    const stamp = (): void => this.stampOf(set, db, job, open);
+    this.behindParts(job, stamp, stamp, idsOfPartsWithWalkGuard);
   }
 
   private stampOf(
@@ -197,7 +204,7 @@ export class PointInTimeReadValidator {
       this.world.local.size(db, slots.list, (keys, isExact) => done(isExact ? keys : Number.NaN), now);
     // Look at the queue of transaction parts first, and at the watch second. A part leaves the stored queue
     // together with its writes, so in this order one of the two shows it.
-    this.writingParts(slots, (parts) =>
+    this.queuedParts(slots, idsOfQueuedWriteTransactions, (parts) =>
       runAllAndCollectResults([watch.now, job.now], count, ([before, after]) => {
         const isIntact = this.watches.delete(name) && watch.state === this.stateOf(db, slots);
         // The counts differ if a key has expired meanwhile.
@@ -207,12 +214,17 @@ export class PointInTimeReadValidator {
   }
 
   /** Calls `run` once the parts that may write the job's slots have run, or `stuck` if they cannot end. */
-  behindParts(job: LeaderReadJob, run: () => void, stuck: () => void): void {
+  behindParts(
+    job: LeaderReadJob,
+    run: () => void,
+    stuck: () => void,
+    idsIn: PartFilter = idsOfQueuedWriteTransactions,
+  ): void {
     const { clock, topology, sender } = this.world;
     const slots = job.slots!;
     const terms = this.termsOf(slots);
     const look = (earlier?: readonly string[]): void =>
-      this.writingParts(slots, (parts) => {
+      this.queuedParts(slots, idsIn, (parts) => {
         if (parts === undefined || job.isAbandoned || this.termsOf(slots) !== terms) return job.giveUp();
         const left = earlier?.filter((id) => parts.includes(id)) ?? parts;
         if (left.length === 0) run();
@@ -223,10 +235,12 @@ export class PointInTimeReadValidator {
     look();
   }
 
-  private writingParts(slots: SlotRanges, done: (ids: readonly string[] | undefined) => void): void {
-    this.queues(slots, (queues) =>
-      done(queues && [...queues.values()].flatMap(idsOfQueuedWriteTransactions)),
-    );
+  private queuedParts(
+    slots: SlotRanges,
+    idsIn: PartFilter,
+    done: (ids: readonly string[] | undefined) => void,
+  ): void {
+    this.queues(slots, (queues) => done(queues && [...queues.values()].flatMap(idsIn)));
   }
 
   /** Reads the stored queues: the leader's memory is a round ahead. Gives undefined if one is unreadable. */

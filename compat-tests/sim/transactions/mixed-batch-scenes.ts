@@ -15,6 +15,7 @@ export function sceneOfBatch(seed: number): { scene: Across; sender: SimNode; ot
   const scene = new Across(seed, 6);
   // The shards may still split after the last join, which would delay the batch.
   scene.world.runFor(NOTICED_MS);
+  scene.world.runUntil(() => scene.world.settled);
   const sender = scene.outsiderOf(READ);
   scene.warm(sender, READ);
   return { scene, sender, other: scene.otherThan(sender) };
@@ -63,5 +64,53 @@ export function walkAfterConfirmation(seed: number): readonly string[] {
     ),
     'true',
   );
+  return scene.violations;
+}
+
+/** The same for a search, which has no part. */
+export function searchAfterConfirmation(seed: number): readonly string[] {
+  const { scene, sender, other } = sceneOfBatch(seed);
+  const search = 'FT.SEARCH index @t:{x} NOCONTENT';
+  scene.ask(other, 'SELECT 0', 'FT.CREATE index ON HASH SCHEMA t TAG');
+  scene.world.runFor(NOTICED_MS);
+  scene.ask(other, 'SELECT 0', search);
+  scene.warm(sender, READ);
+  const release = scene.hold(sender, 'order');
+  const batch = scene.begin(sender, 'SELECT 0', `HSET ${A}doc t x`, ...BATCH);
+  const found = scene.begin(other, 'SELECT 0', `INCR ${READ}`, search);
+  scene.world.runFor(3 * ROUNDS_MS);
+  release();
+  scene.expect('both', `${batch()}; ${found()}`, `OK 1 1 1 1 1 nil; OK 1 [1 ${A}doc]`);
+  return scene.violations;
+}
+
+/** The batch's order is late, and no shard gives it up. Its read has missed a write from before an expiry. */
+export function expiryAfterConfirmation(seed: number): readonly string[] {
+  const { scene, sender, other } = sceneOfBatch(seed);
+  for (const { instance } of scene.world.nodes)
+    instance!.assembly.transactions.recovery['recover'] = () => {};
+  const lifeMs = 13 * ROUNDS_MS;
+  scene.ask(other, `SET ${A}lock x PX ${lifeMs}`);
+  const release = scene.hold(sender, 'order');
+  const batch = scene.begin(sender, `GET ${A}lock`, ...BATCH);
+  scene.expect('the other', scene.ask(other, `INCR ${READ}`, `GET ${A}lock`), '1 x');
+  scene.world.runFor(lifeMs);
+  // Times rise with the order, so this transaction gives the batch a later one.
+  scene.ask(other, `MSET ${READ}later 1 ${B}later 1`);
+  release();
+  scene.expect('the batch', batch(), 'x 1 1 1 1 nil');
+  return scene.violations;
+}
+
+/** The key was alive when the batch was stored on one shard, and a write to another has followed its expiry. */
+export function expiryBetweenStores(seed: number): readonly string[] {
+  const { scene, sender, other } = sceneOfBatch(seed);
+  scene.ask(other, `MSETEX 2 ${A}lock x ${READ}twin x PX ${ROUNDS_MS / 2}`);
+  const release = scene.hold(sender, 'store', B);
+  const batch = scene.begin(sender, ...BATCH, `GET ${A}lock`);
+  scene.expect('the other', scene.ask(other, `GET ${READ}twin`, `INCR ${B}`), 'nil 1');
+  scene.warm(other, READ);
+  release();
+  scene.expect('the batch', batch(), '1 2 1 1 nil nil');
   return scene.violations;
 }

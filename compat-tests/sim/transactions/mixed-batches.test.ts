@@ -7,9 +7,12 @@ import { COMMANDS_DB } from '../commands/sim-server.js';
 import { topologyOf } from '../shards/scenes.js';
 import { textOf } from '../unsharded/three-nodes.js';
 import {
+  expiryAfterConfirmation,
+  expiryBetweenStores,
   overtakenAfterConfirmation,
   READ,
   sceneOfBatch,
+  searchAfterConfirmation,
   WRITES,
   walkAfterConfirmation,
   writtenAfterLoan,
@@ -39,6 +42,9 @@ it.each([
   ['a read sees a write that came between its loan and the storing', writtenAfterLoan],
   ['no transaction overtakes a batch whose reads are confirmed', overtakenAfterConfirmation],
   ['nor does a walk', walkAfterConfirmation],
+  ['nor does a search', searchAfterConfirmation],
+  ['nor does an expiry', expiryAfterConfirmation],
+  ['no key expires between the storing of its parts', expiryBetweenStores],
 ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
 
 it('a shard that a batch only reads gets no part, unless its value is too long to lend', () => {

@@ -22,7 +22,14 @@ import { BorrowedReads } from '../../../server/execution/exec/across-shards/mixe
 import { SubtransactionRunner } from '../../../server/execution/exec/across-shards/part-run.js';
 import { CrossShardPipeline } from '../../../server/execution/exec/index.js';
 import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
-import { overtakenAfterConfirmation, walkAfterConfirmation, writtenAfterLoan } from './mixed-batch-scenes.js';
+import {
+  expiryAfterConfirmation,
+  expiryBetweenStores,
+  overtakenAfterConfirmation,
+  searchAfterConfirmation,
+  walkAfterConfirmation,
+  writtenAfterLoan,
+} from './mixed-batch-scenes.js';
 import { conditionAfterChance } from './placed-reads.js';
 import {
   borrowedAroundTransfer,
@@ -177,8 +184,18 @@ export const transactionMutants: readonly Mutant[] = [
       withClaimsOfBatches((claim) => claim - ((claim % 4) & KeyClaimMode.Guards)),
     ),
   ),
-  inScene(named('batch and walk'), 'a walk passes the guards of a batch', walkAfterConfirmation, () =>
-    withClaimsOfBatches((claim) => claim),
+  ...Object.entries({
+    walk: walkAfterConfirmation,
+    search: searchAfterConfirmation,
+    expiry: expiryAfterConfirmation,
+    'near expiry': expiryBetweenStores,
+  }).map(([name, scene]) =>
+    inScene(
+      named(`batch and ${name}`),
+      'the parts of a batch with borrowed reads lack their mark',
+      scene,
+      () => withClaimsOfBatches((claim) => claim),
+    ),
   ),
   inScene(named('split'), 'shards split although they have parts', partAcrossSplit, () =>
     replaceGetter(TransactionRecovery.prototype, 'hasParts', () => false),

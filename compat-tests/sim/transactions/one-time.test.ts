@@ -119,17 +119,27 @@ describe('a transaction across shards has one time', () => {
     expect([outcomeOf(renewal()), scene.ask(other, `GET ${B}`)]).toEqual(['[2 0]', 'nil']);
   });
 
-  it('nor one that a pipeline ahead of it has', () => {
+  it('nor one that a walk ahead of it has', () => {
     const { scene, world, sender, other } = setUp();
     scene.ask(other, `SET ${B} lease PX ${2.5 * ROUNDS_MS}`);
     const release = scene.hold(sender, 'run', B);
-    // With fewer writes, the pipeline would be no transaction.
-    const padding = [A, B, A].map((tag) => `DEL ${tag}none`);
-    const pipeline = scene.begin(sender, `INCR ${A}`, `GET ${B}`, ...padding);
+    const walk = scene.begin(sender, ...multi(`INCR ${A}`, `KEYS ${B}`));
     const renewal = scene.begin(other, ...multi(`INCR ${A}`, `PERSIST ${B}`));
     world.runFor(ROUNDS_MS);
     release();
-    expect([pipeline(), outcomeOf(renewal())]).toEqual(['1 nil 0 0 0', '[2 0]']);
+    expect([outcomeOf(walk()), outcomeOf(renewal())]).toEqual(['[1 []]', '[2 0]']);
+  });
+
+  it('and so has a pipeline that runs as one', () => {
+    const { scene, world, sender, other } = setUp();
+    scene.ask(other, `SET ${A} lease PX ${1.5 * ROUNDS_MS}`, `SET ${B} lease PX ${1.5 * ROUNDS_MS}`);
+    const release = scene.hold(sender, 'run', B);
+    // With fewer writes, the pipeline would be no transaction.
+    const writes = [A, B, A, B].map((tag) => `DEL ${tag}none`);
+    const pipeline = scene.begin(sender, `GET ${B}`, ...writes, `GET ${A}`);
+    world.runFor(ROUNDS_MS);
+    release();
+    expect(pipeline()).toBe('lease 0 0 0 0 lease');
   });
 });
 

@@ -298,7 +298,8 @@ export class CrossShardRun {
       return this.transact();
     }
     const refuses = this.split.revise(piece, reply);
-    if (refuses && queued.length === 1 && watches.length === 0) this.done({ outcome: [reply] });
+    const isAlone = queued.length === 1 && watches.length === 0 && this.beside === undefined;
+    if (refuses && isAlone) this.done({ outcome: [reply] });
     else this.transact();
   }
 

@@ -17,6 +17,7 @@ import {
   makeKeyClaim,
   type RunTransactionPartStepMessage,
   TransactionStepStatus,
+  WALK_GUARD,
 } from '../../../../cluster/transactions/index.js';
 import { INTERNAL_DB } from '../../../../storage/records/index.js';
 import { encodedRecordBytes, expiryTimesOf, packStrings } from '../../../../storage/values/index.js';
@@ -229,7 +230,11 @@ export class PrepareSubtransactionRequest extends CommandsStep {
   protected runStep(operation: Operation): string | null {
     const isFirstTurn = operation.suspension === null;
     if (isFirstTurn && this.hasWatchedChange) return TransactionStepStatus.Declined;
-    const claims = this.partStep.claims.concat(this.expiringGuards(operation), this.expiringHolds(operation));
+    const holds = this.expiringHolds(operation);
+    // A batch with borrowed reads has no one time by which all its shards could judge such a key.
+    if (isFirstTurn && holds.length > 0 && this.partStep.claims.includes(WALK_GUARD))
+      return TransactionStepStatus.Busy;
+    const claims = this.partStep.claims.concat(this.expiringGuards(operation), holds);
     if (isFirstTurn && operation.parts!.objectsTo(this, claims)) return TransactionStepStatus.Busy;
     const { isAtomic, roles } = this.body;
     if (
@@ -297,7 +302,6 @@ export class PrepareSubtransactionRequest extends CommandsStep {
 
   /** The part will find its keys as they are at the time of its transaction, so their readers must wait. */
   private expiringHolds({ places }: Operation): KeyClaim[] {
-    if (!this.body.isAtomic) return [];
     const until = this.now + this.partStep.patienceMs;
     return places
       .filter(({ db, record }) => db !== INTERNAL_DB && expiresBetween(record, this.now, until))
@@ -363,7 +367,7 @@ export class SubtransactionRunner extends CommandsStep {
     }
     if (outcome === null || this.outcome instanceof DataNotLoaded) return null;
     this.isApplied = true;
-    const hasOwnClock = !this.body.isAtomic || this.input.queued.some(readsAllShards);
+    const hasOwnClock = this.input.queued.some(readsAllShards);
     operation.parts!.judged(this.partStep.id, hasOwnClock ? this.now : this.judgedAt);
     if ((this.partStep.stage ?? 0) < this.flushes)
       return endSubtransactionStage(this.executor, operation, this.shard, this.partStep, outcome);
@@ -394,7 +398,7 @@ export class SubtransactionRunner extends CommandsStep {
    */
   override runCommand(command: QueuedCommand, resp?: RespVersion): ReplyBytes {
     const { time } = this.partStep;
-    const hasOwnTime = !this.body.isAtomic || (this.isGuarded && command.isOfScript);
+    const hasOwnTime = this.isGuarded && command.isOfScript;
     this.commandTime = hasOwnTime ? undefined : command.row.isWrite ? time : Math.max(time, this.judgedAt);
     return super.runCommand(command, resp);
   }
@@ -408,16 +412,16 @@ export class SubtransactionRunner extends CommandsStep {
     super.dropEffects();
     const { places, parts } = this.operation!;
     const { id, time } = this.partStep;
-    const { isAtomic, request } = this.body;
-    const shared = isAtomic ? Math.min(time, this.now) : this.now;
+    const { request } = this.body;
+    const shared = Math.min(time, this.now);
     const latest = Math.max(shared, Math.min(parts!.seenAt(id), this.now));
-    this.judgedAt = this.isGuarded ? this.triedAt : latest;
-    if (!isAtomic && !this.isGuarded && request.watches.length === 0) return;
+    const isGuarded = this.isGuarded || parts!.find(id)?.claims.includes(WALK_GUARD) === true;
+    this.judgedAt = isGuarded ? this.triedAt : latest;
     this.keyTimes = places.map(({ record }) =>
-      this.isGuarded || expiresBetween(record, shared, latest) ? this.judgedAt : shared,
+      isGuarded || expiresBetween(record, shared, latest) ? this.judgedAt : shared,
     );
     for (const index of request.watches.map((watched) => this.indexOf(watched)))
       if (index !== -1) this.keyTimes[index] = this.triedAt;
-    if (isAtomic || this.isGuarded) this.undeclaredTime = this.judgedAt;
+    this.undeclaredTime = this.judgedAt;
   }
 }
