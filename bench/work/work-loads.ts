@@ -1,3 +1,4 @@
+import { Redis } from 'ioredis';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { hotAccounts, manyAccounts } from '../across/transfers.js';
 import { filledKey } from '../fill.js';
@@ -23,6 +24,14 @@ export const WORK_LOADS: readonly Load[] = [
   timed('MULTI of two keys', 20_000, (system, count) => MANY.transfer(system, count, CLIENTS)),
   timed('MULTI of two keys, 1 client', 4000, (system, count) => MANY.transfer(system, count, 1)),
   timed('MULTI on eight hot keys', 20_000, (system, count) => HOT.transfer(system, count, CLIENTS)),
+  ...[3, 50].flatMap((callers) => [
+    timed(`SET, ${callers} callers a connection`, 20_000, (system, count) =>
+      share(system, count, callers, 1),
+    ),
+    timed(`1 SET to 4 GET, ${callers} callers a connection`, 20_000, (system, count) =>
+      share(system, count, callers, 0.2),
+    ),
+  ]),
   timed('MGET beside writers', 5000, readBesideWriters),
   ...named('HSET', 'LPUSH', 'ZADD', 'EVAL, two calls', 'BullMQ jobs'),
   timed('BullMQ jobs added', 4000, addToNewQueue),
@@ -55,6 +64,23 @@ async function writeDurably({ ports, confirmation }: System, count: number, clie
     }
   };
   await Promise.all(Array.from({ length: clients }, client));
+}
+
+/** Each node has one connection, as from a process of an app that serves several requests at once. */
+async function share({ ports }: System, count: number, callers: number, writeShare: number): Promise<void> {
+  let left = count;
+  const call = async (redis: Redis): Promise<void> => {
+    while (left-- > 0) {
+      const key = filledKey(Math.floor(Math.random() * KEYS));
+      await (Math.random() < writeShare ? redis.set(key, VALUE) : redis.get(key));
+    }
+  };
+  const connections = ports.map((port) => new Redis(port, { enableReadyCheck: false }));
+  try {
+    await Promise.all(connections.flatMap((redis) => Array.from({ length: callers }, () => call(redis))));
+  } finally {
+    for (const redis of connections) redis.disconnect();
+  }
 }
 
 async function writeEverywhere(system: System, count: number): Promise<void> {
