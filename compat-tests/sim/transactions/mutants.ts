@@ -19,7 +19,10 @@ import {
 } from '../../../cluster/transactions/sender.js';
 import { CrossShardRun } from '../../../server/execution/exec/across-shards/across-run.js';
 import { BorrowedReads } from '../../../server/execution/exec/across-shards/mixed-batch.js';
-import { SubtransactionRunner } from '../../../server/execution/exec/across-shards/part-run.js';
+import {
+  PrepareSubtransactionRequest,
+  SubtransactionRunner,
+} from '../../../server/execution/exec/across-shards/part-run.js';
 import { CrossShardPipeline } from '../../../server/execution/exec/index.js';
 import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import {
@@ -188,7 +191,6 @@ export const transactionMutants: readonly Mutant[] = [
     walk: walkAfterConfirmation,
     search: searchAfterConfirmation,
     expiry: expiryAfterConfirmation,
-    'near expiry': expiryBetweenStores,
   }).map(([name, scene]) =>
     inScene(
       named(`batch and ${name}`),
@@ -196,6 +198,12 @@ export const transactionMutants: readonly Mutant[] = [
       scene,
       () => withClaimsOfBatches((claim) => claim),
     ),
+  ),
+  inScene(
+    named('batch and near expiry'),
+    'a batch guards a key that is about to expire',
+    expiryBetweenStores,
+    () => replace(PrepareSubtransactionRequest.prototype, 'expiringHolds', () => () => []),
   ),
   inScene(named('split'), 'shards split although they have parts', partAcrossSplit, () =>
     replaceGetter(TransactionRecovery.prototype, 'hasParts', () => false),
