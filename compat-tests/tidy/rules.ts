@@ -93,7 +93,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   [/^server\/tools\/http\//, /^(server\/|cluster\/|node:|hono(\/|$)|@hono\/node-server$|prom-client$)/],
   [/^server\/scripts\/lua\/build-binary\.ts$/, /^(server\/scripts\/lua\/|node:|binaryen$)/],
   [/^server\/tools\/history\/typed-time\.ts$/, /^(server\/tools\/history\/|chrono-node\/en$)/],
-  [/^server\/bundle\/build\.ts$/, /^(server\/bundle\/|node:|rolldown$)/],
+  [/^server\/bundle\/(build|young-closures)\.ts$/, /^(server\/bundle\/|node:|rolldown(\/utils)?$)/],
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,

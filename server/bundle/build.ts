@@ -24,6 +24,7 @@ export async function refreshBundle(): Promise<void> {
 export async function buildBundle(root: string): Promise<void> {
   const dir = resolve(root, 'dist/bundle');
   const { build } = await import('rolldown');
+  const { withYoungClosures } = await import('./young-closures.js');
   const { output } = await build({
     input: resolve(root, 'dist/server/run-server.js'),
     platform: 'node',
@@ -43,7 +44,7 @@ export async function buildBundle(root: string): Promise<void> {
   });
   const files = new Map<string, string>();
   for (const chunk of output.filter((file) => file.type === 'chunk')) {
-    files.set(chunk.fileName, chunk.code);
+    files.set(chunk.fileName, withYoungClosures(chunk.code));
     files.set(`${chunk.fileName}.map`, String(chunk.map));
     files.set(chunk.fileName + BUNDLE_LINE_MAP_SUFFIX, JSON.stringify(sourceLinesOf(chunk)));
   }

@@ -59,7 +59,7 @@ export interface SummaryLogDependencies {
  */
 export class SummaryLog implements CommitHooks, KeyCountAndMerkleChangeListener {
   /** The leaves that the gathering commit changes, counted over all databases. */
-  private readonly leaves = new Set<number>();
+  private leaves = new Set<number>();
   private readonly flushed: number[] = [];
   private readonly row = new SummaryLogRowEncoder();
   private readonly tails = [0, 1].map(
@@ -112,7 +112,8 @@ export class SummaryLog implements CommitHooks, KeyCountAndMerkleChangeListener 
       this.addChanges();
       this.copySlots(this.filling);
     }
-    leaves.clear();
+    // A set that has lived long gets its new tables in V8's old generation, also when it is cleared.
+    if (leaves.size > 0) this.leaves = new Set();
     if (flushed.length > 0) flushed.length = 0;
   }
 

@@ -1,4 +1,4 @@
-import { MAX_MESSAGE_COALESCING_MS } from '../../rpc/index.js';
+import { freshCopyOfMap, MAX_MESSAGE_COALESCING_MS } from '../../rpc/index.js';
 import type { AcceptorVote } from '../acceptor/acceptor.js';
 import { type Proposal, type ProposalWithoutRecords, proposalTransferMs } from '../proposal.js';
 import type { LeaderWorld } from './leader-world.js';
@@ -48,7 +48,7 @@ interface Told {
  * with a later group commit, which many rounds share.
  */
 export class CommitNotifier {
-  private readonly rounds = new Map<number, Told>();
+  private rounds = new Map<number, Told>();
   private chosenMs = Number.NEGATIVE_INFINITY;
   private missedMs = Number.NEGATIVE_INFINITY;
 
@@ -115,6 +115,7 @@ export class CommitNotifier {
   }
 
   tick(now: number): void {
+    this.rounds = freshCopyOfMap(this.rounds);
     for (const [id, told] of this.rounds) {
       if (told.patienceMs === undefined) {
         const whole = told.proposal as Proposal;

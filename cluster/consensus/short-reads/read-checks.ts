@@ -10,7 +10,13 @@ import {
 } from '../../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../../context/index.js';
 import { slotOf } from '../../ring/index.js';
-import { type FrameReader, type FrameWriter, type PeerId, PeerMessageType } from '../../rpc/index.js';
+import {
+  type FrameReader,
+  type FrameWriter,
+  freshCopyOfMap,
+  type PeerId,
+  PeerMessageType,
+} from '../../rpc/index.js';
 import { recordDigestA, recordDigestB } from '../../versions/index.js';
 import { type CachedReads, soleSmallVersionOf } from './cached-reads.js';
 
@@ -88,8 +94,8 @@ export class FollowerReadChecks implements NodePart {
     PeerMessageType.RecordsAsk,
     PeerMessageType.RecordsLent,
   ];
-  private readonly unsent = new Map<number, Question>();
-  private readonly sent = new Map<number, Question>();
+  private unsent = new Map<number, Question>();
+  private sent = new Map<number, Question>();
   /** The leaders that are late, each with the time until which it is left alone. */
   private readonly avoided = new Map<PeerId, number>();
   private waitingBytes = 0;
@@ -202,6 +208,8 @@ export class FollowerReadChecks implements NodePart {
   }
 
   tick(_: number, elapsedMs: number): void {
+    this.unsent = freshCopyOfMap(this.unsent);
+    this.sent = freshCopyOfMap(this.sent);
     for (const [leader, untilMs] of this.avoided) if (untilMs <= elapsedMs) this.avoided.delete(leader);
     for (const [request, question] of this.sent) {
       if (++question.ticks < LATE_TICKS) continue;
