@@ -21,7 +21,7 @@ const PROGRAM = `
   process.stdout.write(String((most - before) >> 20));`;
 
 /** V8's last compiler allocates all functions as young, and the other tiers run much of a node's code. */
-const megabytesLeftBy = (code) =>
+const megabytesLeftBy = (code: string) =>
   Number(execFileSync(process.execPath, ['--no-turbofan', '--max-semi-space-size=2', '-e', code]));
 
 it('a callback that is assigned to a property no longer keeps its request in the old heap', () => {

@@ -1,5 +1,5 @@
 // Judges a history of counters that only grow by one. Each reply names a version of its key, so no search is
-// needed, and a history may have any number of keys: it is strictly serializable unless its order has a cycle.
+// needed, however many keys there are. The history is strictly serializable unless its order has a cycle.
 
 export interface CounterOperation {
   readonly text: string;

@@ -102,7 +102,7 @@ export function expiryAfterConfirmation(seed: number): readonly string[] {
   return scene.violations;
 }
 
-/** The key was alive when the batch was stored on one shard, and a write to another has followed its expiry. */
+/** A key expires behind the storing of one part, and another shard is then written before its own part. */
 export function expiryBetweenStores(seed: number): readonly string[] {
   const { scene, sender, other } = sceneOfBatch(seed);
   scene.ask(other, `MSETEX 2 ${A}lock x ${READ}twin x PX ${ROUNDS_MS / 2}`);

@@ -1,4 +1,5 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
+import type { RecordLoan } from '../../../cluster/consensus/index.js';
 import { ClusterLevel, hashTagOfSlot, slotOf } from '../../../cluster/ring/index.js';
 import { BorrowedReads } from '../../../server/execution/exec/across-shards/mixed-batch.js';
 import { andIfLong } from '../../harness/long.js';
@@ -6,6 +7,7 @@ import { ClientLink } from '../commands/client-link.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { topologyOf } from '../shards/scenes.js';
 import { textOf } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
 import {
   expiryAfterConfirmation,
   expiryBetweenStores,
@@ -20,20 +22,16 @@ import {
 import { A, B, ROUNDS_MS } from './scenes.js';
 import { sharedConnections } from './shared-connections.js';
 
-function spy(object, method) {
-  const calls = vi.spyOn(object, method);
-  onTestFinished(() => calls.mockRestore());
-  return calls;
-}
+afterEach(() => vi.restoreAllMocks());
 
 /** Returns a function that lists the shards to which the node has sent steps of a kind since. */
-function stepsOf(node) {
-  const send = spy(node.instance.assembly.transactions, 'send');
-  return (kind) => send.mock.calls.filter(([, step]) => step.kind === kind).map(([shard]) => shard);
+function stepsOf(node: SimNode) {
+  const send = vi.spyOn(node.instance!.assembly.transactions, 'send');
+  return (kind: string) => send.mock.calls.filter(([, step]) => step.kind === kind).map(([shard]) => shard);
 }
 
 it.each(andIfLong([1, 2], [3, 4, 5, 6, 7, 8]))('seed %i: shared connections keep their order', (seed) => {
-  const answers = spy(BorrowedReads.prototype, 'answer');
+  const answers = vi.spyOn(BorrowedReads.prototype, 'answer');
   expect(sharedConnections(seed)).toEqual([]);
   expect(answers).toHaveBeenCalled();
 });
@@ -83,7 +81,7 @@ it('a connection seldom borrows while others keep using its keys, and does so ag
   const { scene, sender, other } = sceneOfBatch(1);
   const link = new ClientLink(sender);
   const send = () => {
-    const replies = [];
+    const replies: string[] = [];
     // Keeps the lease.
     scene.ask(sender, `GET ${READ}`);
     link.send(
@@ -93,7 +91,7 @@ it('a connection seldom borrows while others keep using its keys, and does so ag
     scene.world.runUntil(() => replies.length > 0);
     expect(replies.join(' ')).toMatch(/^(\d+ ){4}nil$/);
   };
-  const loans = spy(sender.instance.assembly.reads.borrowed, 'borrow');
+  const loans = vi.spyOn(sender.instance!.assembly.reads.borrowed, 'borrow');
   const release = scene.hold(other, 'order');
   scene.begin(other, 'MULTI', `INCR ${A}`, `INCR ${B}`, 'EXEC');
   for (let i = 0; i < 12; i++) send();
@@ -109,14 +107,14 @@ it('a node holds at most 8 MB of borrowed records', () => {
   scene.ask(sender, `SET ${READ} ${'x'.repeat(15_000)}`);
   const keys = Array(66).fill({ db: COMMANDS_DB, slot: slotOf(READ), key: READ });
   const borrow = () => {
-    const loans = [];
+    const loans: (RecordLoan | undefined)[] = [];
     scene.warm(sender, READ);
-    sender.instance.assembly.reads.borrowed.borrow(keys, (loan) => loans.push(loan));
+    sender.instance!.assembly.reads.borrowed.borrow(keys, (loan) => loans.push(loan));
     scene.world.runUntil(() => loans.length > 0);
     return loans[0];
   };
   const loans = Array.from({ length: 9 }, borrow);
   expect(loans.map((loan) => loan?.has(65))).toEqual([...Array(8).fill(true), undefined]);
-  loans[0].end();
-  expect(borrow().has(65)).toBe(true);
+  loans[0]!.end();
+  expect(borrow()!.has(65)).toBe(true);
 });

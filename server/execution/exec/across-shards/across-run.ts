@@ -49,7 +49,7 @@ export interface CrossSlotPopCandidate {
 
 /** Reads that are in no part, and take effect at the same moment as the transaction (`mixed-batch.ts`). */
 export interface ReadsBesideTransaction {
-  /** Called while all parts are stored and guarded. Says whether the reads have the records of that moment. */
+  /** Called while all parts are stored and guarded. Says whether the reads' records are the latest. */
   confirm(verdict: (areLatest: boolean) => void): void;
 }
 

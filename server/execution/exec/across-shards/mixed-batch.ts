@@ -1,4 +1,4 @@
-// Keeps the small reads of a pipeline out of the transaction of its writes, where each shard costs two rounds.
+// Keeps the small reads of a pipeline out of its transaction, in which each shard costs two rounds.
 //
 // Promise: the whole batch takes effect at one moment, when the transaction is stored and not yet ordered.
 // The leaders confirm the reads' records for that moment, and guards keep everyone from the writes' keys

@@ -117,7 +117,7 @@ export class CrossShardPipeline {
     return shards.size === 1 ? [...shards][0] : SEVERAL;
   }
 
-  /** Returns how many waiting calls in a row, between these indexes, go to this shard alone. It is at least 1. */
+  /** Returns how many waiting calls in a row go to this shard alone. The one at `from` always counts. */
   private countAlike(from: number, shard: number, end: number): number {
     let next = from + 1;
     while (shard !== SEVERAL && next < end && this.shardOf(this.waiting[next]) === shard) next++;
