@@ -77,8 +77,8 @@ export const walkMutants: readonly Mutant[] = [
   inScene('walks: queued parts', 'a walk ignores the queued parts', walksOfHalfRun, () =>
     replace(
       PointInTimeReadValidator.prototype,
-      'writingParts',
-      () => (_: unknown, done: (ids: string[]) => void) => done([]),
+      'queuedParts',
+      () => (_: unknown, __: unknown, done: (ids: string[]) => void) => done([]),
     ),
   ),
   inScene('walks: early scan', 'a scan does not wait for queued parts', walksOfHalfRun, () =>
