@@ -8,7 +8,7 @@ type Done = (failure: string | null) => void;
 
 export interface SharedMetadataWorld {
   readonly node: Pick<PeerQueryService, 'ready' | 'topology' | 'isUp' | 'query'>;
-  readonly store: Pick<RecordStore, 'putSynced' | 'whenOver'>;
+  readonly store: Pick<RecordStore, 'putSynced' | 'whenOver' | 'tap'>;
 }
 
 export interface SharedMetadataDescriptor<Value> {
@@ -61,6 +61,7 @@ export class SharedMetadata<Value> {
       this.version++;
       this.spreader.hurry();
       this.onChange();
+      this.world.store.tap?.factChanged();
     }
     // Check the saved version even if the merge changed nothing: an earlier write might be unfinished or have
     // failed.

@@ -29,6 +29,7 @@ class Nodes {
       tell: (peer, libraries, done) =>
         reaches(peer) ? this.stores[peer].take(libraries, done) : done(false),
       store: {
+        tap: null,
         putSynced: (_, row) => {
           this.disks[self] = parseJsonRow(row) as StoredLibrary[];
           return 0;

@@ -113,4 +113,6 @@ export interface ChangeStreamRecordListener {
   changed(entry: RecordCacheEntry, before: KeyRecord | null, after: KeyRecord | null): void;
   /** Called once a flush has been applied to all these databases. */
   flushed(dbs: readonly number[]): void;
+  /** Called when a value that is no record has changed, such as the libraries or the search indexes. */
+  factChanged(): void;
 }

@@ -40,6 +40,21 @@ for (const seed of SEEDS)
     await scene.expectEqual();
   });
 
+it.each([
+  ['FT.CREATE', 'index', 'SCHEMA', 't', 'TAG'],
+  ['FUNCTION', 'LOAD', "#!lua name=lib\nredis.register_function('f', function() return 1 end)"],
+])('the stream has the time of %s, and not that of the next tick', async (...command) => {
+  const scene = new Scene(1);
+  await scene.run(NOTICED_MS);
+  const take = vi.spyOn(LeaderReplicationStream.prototype, 'take');
+  onTestFinished(() => take.mockRestore());
+  expect(scene.sendCommands(scene.leader, [['SELECT', '0'], command])()).toMatch(/^OK (OK|lib)$/);
+  const changes = take.mock.calls.flatMap(([set]) => set.changes);
+  expect(changes.flatMap((change) => ('argv' in change ? change.argv : [])).join(' ')).toMatch(
+    /CREATEIFNX index |name=lib/,
+  );
+});
+
 it('neither a broken link, a restarted follower nor the traffic of another node needs a new copy', async () => {
   const scene = new Scene(1, { handoverMinWrites: 1 });
   const { replica, second, third } = scene;

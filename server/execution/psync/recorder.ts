@@ -110,6 +110,11 @@ export class ChangeSetRecorder implements PsyncShardChangeTap {
     for (const entry of spared) this.changed(entry, null, entry.record!);
   }
 
+  /** The next tick may be in the next second, and a restore up to this one would then lack a definition. */
+  factChanged(): void {
+    this.host.clock.defer(() => this.catchUp());
+  }
+
   swapped(): void {
     const databases = [...this.host.server().physicalDatabases()];
     for (const argv of swapDbCallsToReachMapping(this.databases, databases))

@@ -5,7 +5,7 @@ import type {
 } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 
-export interface PsyncShardChangeTap extends Pick<ChangeStreamRecordListener, 'changed'> {
+export interface PsyncShardChangeTap extends Pick<ChangeStreamRecordListener, 'changed' | 'factChanged'> {
   /** `spared` has the records that outlast the flush. It is undefined if some may not be cached. */
   flushed(dbs: readonly number[], spared: readonly RecordCacheEntry[] | undefined): void;
 }
@@ -28,6 +28,10 @@ export class RecordChangeFanout implements ChangeStreamRecordListener {
 
   changed(entry: RecordCacheEntry, before: KeyRecord | null, after: KeyRecord | null): void {
     for (const tap of this.all) tap.changed(entry, before, after);
+  }
+
+  factChanged(): void {
+    for (const tap of this.all) tap.factChanged();
   }
 
   flushed(dbs: readonly number[]): void {
