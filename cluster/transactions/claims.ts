@@ -30,8 +30,8 @@ export function makeKeyClaim(slot: number, key: string | null, use: number): Key
 export const makeWholeShardClaim = (use: number): KeyClaim => makeKeyClaim(WHOLE_SHARD, null, use);
 
 /**
- * Names no key. It extends its part's guards to the walks of the shard, which meet no other guard. It is no
- * slot's claim, so the many parts that have it are not compared with each other.
+ * Marks a part of a batch with borrowed reads. Walks and searches pass other guards, but wait for this one.
+ * It names no key and no real slot, so that the many parts which have it are not compared with each other.
  */
 export const WALK_GUARD: KeyClaim = makeKeyClaim(NO_SLOT, null, KeyClaimMode.Guards);
 

@@ -22,7 +22,7 @@ import {
 import { type PeerId, SELF_PEER_ID } from '../../rpc/index.js';
 import type { LeasedReads } from '../read-lease/leased-reads.js';
 
-/** A longer record is not lent, because the memory of borrowed records is not measured. */
+/** A longer record is not lent, because the memory ledger does not count borrowed records. */
 const LENT_RECORD_BYTES_MAX = 16 * 1024;
 
 interface Traffic {

@@ -132,7 +132,7 @@ export class CrossShardPipeline {
 
   /**
    * Returns how many of the first waiting calls go on together. A few writes go one after the other, and the
-   * reads between them together. That takes no longer than a transaction, and under half of its rounds.
+   * reads between them together. That is about as quick as a transaction, with under half of its rounds.
    */
   private countTogether(): number {
     const count = this.countJoinable();
